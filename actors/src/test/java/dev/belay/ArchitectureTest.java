@@ -12,7 +12,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** The walls of this module. */
+/** Enforces the dependency rules of this module. */
 class ArchitectureTest {
     private static final JavaClasses CLASSES =
             new ClassFileImporter()

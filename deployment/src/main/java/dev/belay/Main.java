@@ -14,7 +14,7 @@ import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
-/** Where the launcher enters: {@code belay <command> …}. */
+/** The entry point of {@code belay <command> …}. */
 @Command(name = "belay", mixinStandardHelpOptions = true, scope = CommandLine.ScopeType.INHERIT)
 public final class Main {
     private Main() {}
@@ -22,14 +22,13 @@ public final class Main {
     public static void main(String[] rawArgs) {
         var args =
                 rawArgs.length > 1 && rawArgs[1].equals("--config") ? rawArgs : CliCommands.expandAliases(rawArgs);
-        // A node that has died is missed, so it starts without the other commands being put
-        // together.
+        // A crashed node must restart quickly, so skip building the other commands.
         if (args.length > 0 && args[0].equals("node")) {
             if (Runtime.getRuntime().availableProcessors() == 1) {
                 // API handlers can occupy one carrier thread, and the cluster log needs another.
                 System.setProperty("jdk.virtualThreadScheduler.parallelism", "2");
             }
-            // Supervisors write just these words, which need no parser either.
+            // The node's supervisor passes exactly these arguments, so skip the parser too.
             if (args.length == 3 && args[1].equals("--config")) {
                 System.exit(NodeCommand.run(Path.of(args[2])));
             }
@@ -42,7 +41,10 @@ public final class Main {
                         .execute(LabCommand.hoistCommonOptions(args)));
     }
 
-    /** The command line for these words; without any, the one with all commands. */
+    /**
+     * Builds a parser for the command in {@code args}. Without arguments, the parser covers all
+     * commands.
+     */
     static CommandLine commandLine(String... args) {
         var commandLine = new CommandLine(new Main()).setCaseInsensitiveEnumValuesAllowed(true);
         commands(args).forEach(commandLine::addSubcommand);
@@ -50,8 +52,8 @@ public final class Main {
     }
 
     /**
-     * Only the command that is meant, if that is clear: to put all together takes longer than most
-     * run.
+     * Returns only the selected command, or all commands if none is selected. Building the parsers
+     * for all commands takes longer than running a typical command.
      */
     private static List<Object> commands(String[] args) {
         var allCommands = new ArrayList<>(List.of(new LabCommand(), new Demo(), new NodeCommand()));
@@ -68,7 +70,7 @@ public final class Main {
                 && command.getClass().getAnnotation(Command.class).name().equals(args[0]);
     }
 
-    /** Lets {@code --version} of every command tell which Belay this is. */
+    /** Adds the version for {@code --version} to a command and all its subcommands. */
     private static CommandLine withVersion(CommandLine commandLine) {
         commandLine.getCommandSpec()
                 .version("belay " + Main.class.getPackage().getImplementationVersion());

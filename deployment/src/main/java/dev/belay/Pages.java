@@ -8,7 +8,7 @@ import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Help.Ansi;
 
-/** Writes what a package has beside the program: its man page, and bash's completion. */
+/** Generates the man page and the bash completion script for the Belay package. */
 public final class Pages {
     private static final String MAN_PAGE_TEMPLATE =
             """
@@ -32,10 +32,7 @@ public final class Pages {
             Runtime sockets and logs.
             """;
 
-    /**
-     * Completes the names of VMs, snapshots, servers and images, which only a running cluster
-     * knows.
-     */
+    /** Completes the names of VMs, snapshots, servers and images by querying the cluster. */
     static final String NAME_COMPLETION =
             """
 
@@ -63,7 +60,7 @@ public final class Pages {
 
     private Pages() {}
 
-    /** Writes the pages to the folder that the first word names. */
+    /** Writes both files to the directory given as the first argument. */
     public static void main(String[] args) throws IOException {
         var directory = Path.of(args[0]);
         var commandLine = Main.commandLine();
@@ -85,13 +82,12 @@ public final class Pages {
                 .append("\n.nf\n")
                 .append(escapeRoff(command.getUsageMessage(Ansi.OFF)))
                 .append(".fi\n");
-        // An alias lists its command again.
+        // A command appears once for each of its aliases.
         command.getSubcommands().values().stream()
                 .distinct()
                 .forEach(subcommand -> appendUsage(subcommand, text));
     }
 
-    /** Text in which man finds no orders of its own. */
     private static String escapeRoff(String text) {
         return text.replace("\\", "\\e").replace("-", "\\-").replaceAll("(?m)^([.'])", "\\\\&$1");
     }

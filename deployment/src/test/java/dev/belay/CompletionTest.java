@@ -11,7 +11,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Runs the completion of names in Bash, against a mock of the CLI. */
+/** Tests Bash tab completion of VM, server and snapshot names against a fake CLI. */
 @Timeout(120)
 class CompletionTest {
     private static final String FAKE_CLI =

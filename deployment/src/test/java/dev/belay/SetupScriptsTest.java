@@ -14,7 +14,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs the scripts with the real apt and archives in local directories. */
+/**
+ * Tests the setup scripts by running real {@code apt} against package archives in local
+ * directories.
+ */
 class SetupScriptsTest {
     @TempDir private Path dir = Path.of("");
 
@@ -161,7 +164,10 @@ class SetupScriptsTest {
                 """);
     }
 
-    /** Returns the output of a script that must succeed, without the temporary path. */
+    /**
+     * Runs a script, asserts that it succeeds, and returns its output. The temporary directory is
+     * stripped from all paths in the output.
+     */
     private String run(String script) throws IOException {
         var fixture = Path.of("src/test/resources/local-archives.sh").toAbsolutePath();
         var process =

@@ -10,7 +10,6 @@ import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
 
-/** What a guest's file must hold of the lines that it acknowledged. */
 class DiskWriteClientTest {
     private final Ledger ledger = new Ledger();
 

@@ -9,7 +9,6 @@ import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What the measurements of both levels become, side by side. */
 class LockstepCostReportTest {
     @Test
     void showsStandaloneAndLockstepResultsWithRatio() {

@@ -7,7 +7,6 @@ import java.util.OptionalDouble;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** How single values become figures. */
 class MetricTest {
     @Test
     void computesMedianOfOddAndEvenCounts() {

@@ -11,12 +11,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * 10 VMs beside 100, on real nodes with a simulated hypervisor. What is compared is work, not time:
- * other things happen on this machine, too.
+ * Checks that stopped VMs cause no background work, by comparing a cluster of 10 simulated VMs with
+ * one of 100. Only running VMs may have an entity (the actor that manages a VM). Work is measured
+ * in allocated bytes, because timings depend on other load on the host.
  */
 @Tag("tools")
 class ScaleTest {
-    /** The nodes may have to wait for their processor; here nobody waits for them. */
+    /** These settings keep a slow node on a busy host from being treated as failed. */
     private static final Map<String, Object> LONG_TIMEOUTS =
             Map.of(
                     "belay.journal.election-timeout-min", "3s",
@@ -38,7 +39,7 @@ class ScaleTest {
             long bytesWithTenVms = idleAllocation(cluster);
 
             vms.create(90, false);
-            // Now and then something else is due, an election say.
+            // Retry, because unrelated work such as an election can inflate a sample.
             await().atMost(TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(idleAllocation(cluster))
@@ -52,14 +53,16 @@ class ScaleTest {
             cluster.start(SimulatedCluster.WITNESS);
 
             cluster.awaitReady();
-            // A node that came back takes its share of the deciders over, and each is away for a
-            // moment.
+            // Entities are briefly absent while they are rebalanced to the restarted node.
             await().atMost(TIMEOUT)
                     .untilAsserted(() -> assertThat(cluster.coordinatedVms()).isEqualTo(runningVms));
         }
     }
 
-    /** What the witness allocates, which decides about all of them. */
+    /**
+     * Returns the bytes that the witness node allocates while the cluster is idle. That node hosts
+     * all VM entities.
+     */
     private static long idleAllocation(SimulatedCluster cluster) {
         var witness = cluster.node(SimulatedCluster.WITNESS);
         SimulatedCluster.sleep(IDLE_TIME);

@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** What real programs did at both levels, side by side. */
 class WorkloadReportTest {
     private static final CheckpointTotals CHECKPOINTS = new CheckpointTotals(4, 40, 30, 800, 400);
 
@@ -56,7 +55,6 @@ class WorkloadReportTest {
         return new Sample(Collections.nCopies(20, latency), List.of(perSecond));
     }
 
-    /** The table, without what follows it. */
     private static List<String> workloadTableLines(Row row) {
         return new WorkloadReport(List.of(row), List.of(), 0)
                 .table()

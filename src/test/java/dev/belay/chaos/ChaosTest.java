@@ -22,7 +22,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A short run on real guests, and one that has to fail. */
+/**
+ * Runs a chaos test on real guests. Also verifies that the checker detects a deliberately caused
+ * violation.
+ */
 @Tag("chaos")
 class ChaosTest {
     private static final Path OUTPUT_DIRECTORY = Path.of("target/chaos").toAbsolutePath();
@@ -32,7 +35,10 @@ class ChaosTest {
     private static final Duration DURATION =
             DeepMode.select(Duration.ofMinutes(2), Duration.ofMinutes(30));
 
-    /** The nodes have the default lease: few faults outlast a longer one. */
+    /**
+     * Keeps the default lease duration, because most faults would end before a longer lease
+     * expires.
+     */
     private static final LabCluster.Layout LAYOUT =
             new LabCluster.Layout(2, false, true, LabCluster.ClusterChange.NOTHING, Optional.empty());
 
@@ -58,7 +64,10 @@ class ChaosTest {
         assertThat(result.faultCount()).isPositive();
     }
 
-    /** What led to the first broken promise, as a build machine keeps no files. */
+    /**
+     * Returns the events that led up to the first violation. They go into the failure message,
+     * because CI keeps no output files.
+     */
     private static String timelineBeforeViolation() throws IOException {
         var lines =
                 Files.readAllLines(OUTPUT_DIRECTORY.resolve(FailureTimeline.FILE_NAME)).stream()
@@ -71,9 +80,9 @@ class ChaosTest {
     }
 
     /**
-     * Whoever believes a fence agent that lies runs a VM twice while the old server's lease lasts.
-     * Were the judge blind, it would be so here. The lease outlasts the test, however long the
-     * second guest takes to boot.
+     * The fence agent falsely confirms a power-off, so the VM runs twice until the original
+     * server's lease expires. That lease outlasts the test, which gives the second guest time to
+     * boot.
      */
     @Test
     void detectsVmThatRunsTwice(@TempDir Path directory) throws IOException {

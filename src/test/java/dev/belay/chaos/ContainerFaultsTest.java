@@ -11,7 +11,10 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A container is played by a folder: it runs while that is there, and keeps its last script. */
+/**
+ * A directory stands in for the container. It exists only while the container is running, and the
+ * fake shell writes each script into it.
+ */
 class ContainerFaultsTest {
     @TempDir
     @SuppressWarnings("NullAway.Init")

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What chaos does to a cluster in use: nothing that it was not allowed. */
+/** Verifies that a chaos run on a user's cluster disrupts only the listed VMs and servers. */
 class ExistingClusterTest {
     private static final Map<String, String> RESPONSES =
             Map.of(
@@ -114,7 +114,10 @@ class ExistingClusterTest {
                         "/api/v1/servers/alpha/release");
     }
 
-    /** The cluster bears one. What could not be done may have been done, and is undone. */
+    /**
+     * A failed injection may still have taken effect, so no other server is disrupted until that
+     * fault is undone.
+     */
     @Test
     void disruptsOneServerAtATime() {
         var cluster =

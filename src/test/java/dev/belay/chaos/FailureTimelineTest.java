@@ -14,13 +14,11 @@ import java.time.format.DateTimeFormatter;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What somebody reads who wants to know why a promise was broken. */
 class FailureTimelineTest {
     private static final Instant START = Instant.parse("2026-05-04T10:00:00Z");
 
     @TempDir private Path directory;
 
-    /** As a node writes it. */
     private static String logTimestamp(long millis) {
         return DateTimeFormatter.ofPattern("yyyy-MM-dd'T'HH:mm:ss.SSS")
                 .format(LocalDateTime.ofInstant(START.plusMillis(millis), ZoneId.systemDefault()));

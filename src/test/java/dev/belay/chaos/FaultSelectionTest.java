@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What {@code --only} makes of the faults that a cluster can have. */
+/** Tests the {@code --only} option of {@code belay chaos}. */
 class FaultSelectionTest {
     private static final List<FaultKind> SUPPORTED =
             List.of(FaultKind.POWER_LOSS, FaultKind.PARTITION, FaultKind.CPU_LOAD);

@@ -29,7 +29,10 @@ class RoundRunnerTest {
         }
     }
 
-    /** Its server is switched off just after the first time that all got their power. */
+    /**
+     * Simulates a server that is fenced (powered off) just after the first {@code startAll()} call.
+     * It recovers only after the second call.
+     */
     private static final class LateFencingCluster implements TargetCluster {
         private final AtomicInteger startAllCalls = new AtomicInteger();
 

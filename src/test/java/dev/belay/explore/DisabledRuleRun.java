@@ -13,7 +13,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.provider.Arguments;
 
-/** A random run in which a rule is switched off, and what it has to show. */
+/** A random walk that violates an invariant because a safety rule is disabled. */
 record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
 
     static Stream<Arguments> arguments(Map<Rule, Long> seeds) {
@@ -22,7 +22,10 @@ record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
                 .map(entry -> Arguments.of(entry.getKey(), entry.getValue()));
     }
 
-    /** A law breaks, and none in the same run with the rule. */
+    /**
+     * Asserts that the walk violates an invariant when the rule is disabled, but not when it is
+     * enabled.
+     */
     static DisabledRuleRun assertViolation(Rule rule, long seed, int walkSteps) {
         return assertViolation(CounterexampleSearch.configFor(EnumSet.of(rule)), seed, walkSteps);
     }
@@ -40,8 +43,8 @@ record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
     }
 
     /**
-     * Those of the level that neither a seed nor a situation shows to be needed. One in which
-     * several are off says of none of them that the others are not enough.
+     * Returns this protection level's rules for which neither a seed nor a scenario shows a
+     * violation. Scenarios that disable several rules are ignored.
      */
     static Set<Rule> rulesWithoutCounterexample(ProtectionLevel level, Set<Rule> coveredBySeed) throws IOException {
         var remaining = new HashSet<>(CounterexampleSearch.rules(level));
@@ -63,7 +66,7 @@ record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
         return remaining;
     }
 
-    /** What is printed of it breaks the same law. */
+    /** Asserts that replaying the printed trace causes the same violation. */
     void assertReplayable() {
         var trace = Trace.of(config, true, violation);
         var replayed = Trace.parse(trace.toString()).replay(0, _ -> {});

@@ -7,7 +7,6 @@ import java.io.StringWriter;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
-/** What a person sees of the search. */
 class ExploreCommandTest {
     private record Result(int status, String out) {}
 

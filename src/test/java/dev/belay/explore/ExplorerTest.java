@@ -18,7 +18,10 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The fixed part of the search; {@code ./belay explore} searches on. */
+/**
+ * Runs the model checker with fixed seeds and depths. Use {@code ./belay explore} for a larger
+ * search.
+ */
 class ExplorerTest {
     private static final int WALK_STEPS = 1500;
 
@@ -33,7 +36,7 @@ class ExplorerTest {
         assertThat(result.complete()).isTrue();
     }
 
-    /** The list that the tests of the decisions keep. */
+    /** The allowed state transitions, shared with the decision tests. */
     private static final Path TRANSITIONS =
             Path.of("../../actors/src/test/resources/dev/belay/decision/transitions.txt");
 
@@ -50,7 +53,10 @@ class ExplorerTest {
         assertThat(Files.readAllLines(TRANSITIONS)).containsAll(observed);
     }
 
-    /** Lease terms change, moves are disarmed, and in every other run servers are emptied, too. */
+    /**
+     * The operator changes lease durations and disables automatic failover. In half of the runs, it
+     * also evacuates servers.
+     */
     @Test
     void randomWalksKeepInvariantsDuringOperatorActions() {
         LongStream.range(0, 60)
@@ -89,7 +95,7 @@ class ExplorerTest {
                 .isEqualTo(Verb.POWER_OFF);
     }
 
-    /** Where a search found what breaks without the rule: its seed. */
+    /** For each rule, a seed that causes a violation when the rule is disabled. */
     private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
                     Map.entry(Rule.TEST_AND_SET, 142L),
@@ -130,11 +136,14 @@ class ExplorerTest {
     void everyRuleHasCounterexampleUnlessRedundant() throws IOException {
         assertThat(DisabledRuleRun.rulesWithoutCounterexample(ProtectionLevel.RESTART, VIOLATING_SEEDS.keySet()))
                 .containsExactlyInAnyOrder(
-                        // A server refuses what the journal lets pass.
+                        // If the journal skips its precondition checks, the server still rejects
+                        // the resulting commands.
                         Rule.GUARDS,
-                        // The gate makes the guest mute at the same moment.
+                        // Without the watchdog, the packet filter still blocks the guest's output
+                        // when the lease expires.
                         Rule.LEASH,
-                        // All that ran under an older one is ended before there is a newer one.
+                        // A server terminates all its VMs before it gets a new incarnation
+                        // (generation number), so no old watchdog is left.
                         Rule.LEASH_BY_INCARNATION);
     }
 }

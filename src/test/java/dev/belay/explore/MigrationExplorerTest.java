@@ -8,7 +8,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The fixed part of the search while somebody works on servers, which their VMs leave. */
+/**
+ * Runs the model checker with fixed seeds and depths while servers are evacuated for maintenance.
+ */
 class MigrationExplorerTest {
     private static final int WALK_STEPS = 1000;
 
@@ -52,7 +54,7 @@ class MigrationExplorerTest {
                 });
     }
 
-    /** Where a search found what breaks without the rule. */
+    /** Each seed is known to cause a violation when its rule is disabled. */
     @ParameterizedTest
     @CsvSource({
         "ONE_GOES_ON, false, 11",

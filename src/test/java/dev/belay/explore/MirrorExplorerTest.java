@@ -15,7 +15,10 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The fixed part of the search at level RESTART with disks that are mirrored. */
+/**
+ * Runs the model checker with fixed seeds and depths for VMs that have mirrored disks but no
+ * lockstep. See {@link Rule} and {@link InitialState} for their constants.
+ */
 class MirrorExplorerTest {
     private static final int WALK_STEPS = 1000;
 
@@ -45,7 +48,9 @@ class MirrorExplorerTest {
         assertThat(result.complete()).isTrue();
     }
 
-    /** They are worth their time only if they get that far. */
+    /**
+     * Also checks coverage, because walks that never create or lose a mirror would prove nothing.
+     */
     @Test
     void randomWalksCoverMirrorTransitionsWithoutViolation() {
         var observedTransitions = new TreeSet<String>();
@@ -67,7 +72,7 @@ class MirrorExplorerTest {
                         "GoingSolo -SoloReached-> Running");
     }
 
-    /** Where a search found what breaks without the rule: its seed. */
+    /** For each rule, a seed that causes a violation when the rule is disabled. */
     private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
                     Map.entry(Rule.HELD_FOR_THE_SECOND, 1L),

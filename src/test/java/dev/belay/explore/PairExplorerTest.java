@@ -16,7 +16,10 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The fixed part of the search at level SYSTEM. */
+/**
+ * Runs the model checker with fixed seeds and depths for lockstep VMs. See {@link Rule} and {@link
+ * InitialState} for their constants.
+ */
 class PairExplorerTest {
     private static final int WALK_STEPS = 1000;
 
@@ -45,7 +48,9 @@ class PairExplorerTest {
         assertThat(result.complete()).isTrue();
     }
 
-    /** They are worth their time only if they get that far. */
+    /**
+     * Also checks coverage, because walks that never enter or leave lockstep would prove nothing.
+     */
     @Test
     void randomWalksCoverLockstepTransitionsWithoutViolation() {
         var observedTransitions = new TreeSet<String>();
@@ -72,7 +77,7 @@ class PairExplorerTest {
                         "GoingSolo -ReplicaEnded-> Waiting");
     }
 
-    /** Where a search found what breaks without the rule: its seed. */
+    /** For each rule, a seed that causes a violation when the rule is disabled. */
     private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
                     Map.entry(Rule.HELD_FOR_THE_SECOND, 3L),
@@ -104,10 +109,13 @@ class PairExplorerTest {
     void everyRuleHasCounterexampleUnlessRedundant() throws IOException {
         assertThat(DisabledRuleRun.rulesWithoutCounterexample(ProtectionLevel.SYSTEM, VIOLATING_SEEDS.keySet()))
                 .containsExactlyInAnyOrder(
-                        // One that stands vouches for nobody, so that nobody vouches for it.
+                        // This rule forbids a peer's heartbeat to resume a paused replica. It is
+                        // redundant, because a paused replica no longer exchanges lockstep
+                        // confirmations.
                         Rule.WOKEN_BY_THE_QUORUM,
-                        // It has missed the other one, and was mute, long before its lease was
-                        // over.
+                        // This rule blocks the output of a replica that resumes after a pause. It
+                        // is redundant, because the replica has already blocked its output on
+                        // losing its peer.
                         Rule.WAKES_MUTE);
     }
 }

@@ -12,8 +12,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Every named situation goes as its log says. A log that is missing is written; look at it before
- * you keep it.
+ * Compares each scenario's output with its {@code expected.log}. A missing log is generated, and
+ * must be reviewed before it is committed.
  */
 class ScenariosTest {
     private static final Path SCENARIOS_DIRECTORY = Path.of("scenarios");
@@ -33,13 +33,12 @@ class ScenariosTest {
             Files.writeString(expectedLogFile, log);
         }
         assertThat(log).isEqualTo(Files.readString(expectedLogFile));
-        // What a situation takes away on purpose it names, and no other breaks a law.
+        // Only a scenario that disables a rule may violate an invariant.
         boolean disablesRule = Files.readString(scenario.resolve("steps")).contains("off ");
         assertThat(log.contains("BROKEN") && !disablesRule).isFalse();
         assertThat(Files.readString(scenario.resolve("README.md"))).startsWith("# ");
     }
 
-    /** So switching off one of the two breaks no law. */
     @ParameterizedTest
     @ValueSource(strings = {"off leash\n", "off gate\n"})
     void eitherWatchdogOrPacketFilterPreventsViolation(String disablingLine) throws IOException {

@@ -8,10 +8,18 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** Each broken promise has a history that shows it, and a near neighbour that does not. */
+/**
+ * Tests each rule of {@link HistoryChecker} with a history that violates the rule and a similar
+ * history that does not.
+ *
+ * <p>A history line has the form {@code MILLIS SOURCE EVENT name=value ...}. The events {@code
+ * ask}, {@code got} and {@code lost} are a request, a reply and a lost connection. {@code begin}
+ * and {@code off} inject and repair a fault, and {@code claim} is a VM status report. {@code file},
+ * {@code line} and {@code whole} are the start, contents and end of a disk dump.
+ */
 class HistoryCheckerTest {
 
-    /** Times are in ms. */
+    /** Parses a history, converting its times from milliseconds to nanoseconds. */
     private static Stream<HistoryLine> parseHistory(String text) {
         return text.lines()
                 .map(line -> {
@@ -58,7 +66,10 @@ class HistoryCheckerTest {
                     "boot aaa replied on network 'alpha'");
         }
 
-        /** Its answer was on its way when the later boot began. */
+        /**
+         * The request was sent before the rebooted guest first replied, so the old guest may still
+         * answer it.
+         */
         @Test
         void allowsOldBootIdInReplyToEarlierRequest() {
             assertNoViolation(
@@ -105,7 +116,7 @@ class HistoryCheckerTest {
                     "2 instances replied to two consecutive ARP probes, 10 ms");
         }
 
-        /** One took over while the question was on its way, and later that happened again. */
+        /** Simulates two separate failovers, each of which duplicates one reply. */
         @Test
         void allowsIsolatedDuplicateReplies() {
             assertNoViolation(
@@ -121,7 +132,7 @@ class HistoryCheckerTest {
                     """);
         }
 
-        /** Both questions were out when one took over. */
+        /** Both probes are in flight during the same failover. */
         @Test
         void allowsDuplicateRepliesToOverlappingProbes() {
             assertNoViolation(
@@ -171,7 +182,7 @@ class HistoryCheckerTest {
     class NoLostWrites {
         private static final String RULE = "no acknowledged write is lost";
 
-        /** Two were acknowledged, of the third nothing is known. */
+        /** Two acknowledged writes, and a third with an unknown outcome. */
         private static final String THREE_WRITES =
                 """
                 1 c1 ask id=1 vm=db conn=1 port=8 text=c1-1
@@ -193,7 +204,6 @@ class HistoryCheckerTest {
             return text.toString().strip();
         }
 
-        /** Of an earlier run, with the numbers that they had then. */
         @Test
         void ignoresLinesFromBeforeTheRun() {
             assertViolation(historyWithDisk("c1-1", "c1-2", "old"), RULE, "'old', was never sent");
@@ -210,7 +220,7 @@ class HistoryCheckerTest {
                     """);
         }
 
-        /** Somebody ended the run while it was read. */
+        /** The run was interrupted while the disk was being read. */
         @Test
         void ignoresPartlyReadDisk() {
             assertNoViolation(historyWithDisk("c1-1").replaceAll("\n.*whole.*", ""));
@@ -305,7 +315,10 @@ class HistoryCheckerTest {
             }
         }
 
-        /** A busy processor or a wrong clock is no server that failed. */
+        /**
+         * CPU load and clock shifts do not count as a second failure, so the connection must still
+         * survive.
+         */
         @Test
         void cpuLoadAndClockShiftDoNotCountAsFailures() {
             assertViolation(
@@ -333,7 +346,10 @@ class HistoryCheckerTest {
     class ProtectionRestored {
         private static final String RULE = "protection is restored";
 
-        /** A fault is over at 10 s; from then on a claim each second. */
+        /**
+         * Builds a history with a fault that is repaired at 10 s, followed by one status sample per
+         * second.
+         */
         private static String historyWithProtection(int protectedFromSecond, int protectedUntilSecond, String faultKind) {
             var text = new StringBuilder("9 chaos begin id=1 kind=%s on=alpha\n".formatted(faultKind));
             text.append("10 chaos off id=1\n");

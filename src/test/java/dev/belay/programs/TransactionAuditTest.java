@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** What a data base must have of three acknowledged transactions. */
+/** Each test audits one writer with three acknowledged transactions. */
 class TransactionAuditTest {
     private static final List<Long> EQUAL_TOTALS = List.of(7L, 7L, 7L, 7L);
 

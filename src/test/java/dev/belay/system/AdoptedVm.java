@@ -8,7 +8,11 @@ import dev.belay.programs.LibvirtServer;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** A VM from {@code virt-install} on alpha, and what its administrator does with it. */
+/**
+ * A libvirt VM for tests of adoption, in which Belay takes control of an existing VM. The methods
+ * perform an administrator's operations or inject faults, and verify the outcome. The VM is created
+ * with {@code virt-install} on server "alpha".
+ */
 record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
     static AdoptedVm install(ClusterDriver cluster, String name, Object directory, String options) {
         return new AdoptedVm(
@@ -66,7 +70,10 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
                 .untilAsserted(() -> assertThat(cluster.vm(name).toString()).contains(text));
     }
 
-    /** Does in libvirt what its administrator and old backup jobs may do to a running VM. */
+    /**
+     * Runs libvirt commands that an administrator or a legacy backup job might apply to a running
+     * VM.
+     */
     void interfereViaLibvirt() {
         var server = libvirtOn(cluster.serverOf(name));
         assertThat(server.tryRun("virsh backup-begin " + name).output())
@@ -81,7 +88,7 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
         awaitProtected();
     }
 
-    /** Migrates the VM while its administrator keeps resuming it on the source. */
+    /** Migrates the VM while {@code virsh resume} runs in a loop on the source server. */
     void migrate() {
         var from = cluster.serverOf(name);
         var to = cluster.otherServer(from);
@@ -107,7 +114,8 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
             }
         });
         awaitProtected();
-        // Dropping the mirror may pause the guest earlier, when resuming it is harmless.
+        // Once QEMU has refused a resume command, no later command may succeed. An earlier success
+        // is harmless. It can occur because the guest pauses briefly when disk mirroring stops.
         assertThat(virshOutput)
                 .contains("already running")
                 .doesNotContainPattern("(?s)(not finalized|still in use).*resumed");
@@ -135,7 +143,10 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
         awaitProtected();
     }
 
-    /** Deletes it, and defines it on alpha from the file that Belay saves. */
+    /**
+     * Deletes the VM from Belay, and redefines it in libvirt on alpha from the XML file that Belay
+     * saved.
+     */
     void deleteAndRedefine() {
         var pathPrefix = "/var/lib/libvirt/belay/" + virsh("alpha", "domuuid");
         runBelay("alpha", "stop --wait");
@@ -145,7 +156,10 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
         libvirtOn("alpha").run("virsh define " + pathPrefix + ".removed.xml");
     }
 
-    /** Releases it on the server that never had its original files, and boots it there. */
+    /**
+     * Returns control of the VM to libvirt on bravo, which never had the VM's original files, and
+     * boots it there.
+     */
     void releaseAndBoot() {
         var dataBeforeRelease = guest.request(8, "?");
         runBelay("alpha", "stop --wait");

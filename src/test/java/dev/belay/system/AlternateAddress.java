@@ -6,9 +6,12 @@ import dev.belay.lab.Lab;
 import java.io.IOException;
 import java.util.Map;
 
-/** An address that no node of a lab has, on both of its networks, at one of its machines. */
+/**
+ * Temporarily gives a machine in a test cluster two additional IP addresses: one on the cluster
+ * network and one on the client network.
+ */
 final class AlternateAddress implements AutoCloseable {
-    /** Below those of the guests. */
+    /** This value is below the range that is assigned to guests. */
     private static final String LAST_OCTET = "99";
 
     private final Lab lab;
@@ -16,7 +19,9 @@ final class AlternateAddress implements AutoCloseable {
     private final String machine;
 
     /**
-     * @param server whose configuration is to say that it is there
+     * Adds the addresses.
+     * @param server the server whose addresses {@link #applyTo} replaces
+     * @param machine the machine that gets the additional addresses
      */
     AlternateAddress(Lab lab, String server, String machine) throws IOException, InterruptedException {
         this.lab = lab;
@@ -25,7 +30,9 @@ final class AlternateAddress implements AutoCloseable {
         runIpAddress("add");
     }
 
-    /** The server's configuration, were it there. */
+    /**
+     * Returns the server's configuration with its addresses replaced by the alternate addresses.
+     */
     String applyTo(String config) {
         return config.replace('"' + lab.clusterAddress(server) + '"', '"' + clusterAddress() + '"')
                 .replace(lab.api(server).getHost() + '"', clientAddress() + '"')

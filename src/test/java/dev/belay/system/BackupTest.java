@@ -18,7 +18,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A VM in lockstep is saved while it writes, and made again from that. */
+/**
+ * Backs up a lockstep VM (one that runs on two servers at once) while its guest writes to disk, and
+ * restores the backup.
+ */
 @Tag("backup")
 class BackupTest {
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -81,7 +84,6 @@ class BackupTest {
         }
     }
 
-    /** Those that a VM has which is made from the backup. */
     private long restoreAndCountLines(Path backup, String name) throws IOException {
         var spec = (ObjectNode) JSON.readTree(backup.resolve("vm.json").toFile());
         var address = spec.path("nics").path(0).path("address").asText();

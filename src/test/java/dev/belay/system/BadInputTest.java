@@ -19,15 +19,14 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** What a real cluster says to what it cannot do: a clear error, and nothing changed. */
+/** Checks that a real cluster rejects invalid requests with a clear error and changes nothing. */
 @Tag("guests")
 class BadInputTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("badinput");
 
-    /** On the cluster's own network: its traffic, the journal's, and the lifeline. */
+    /** The ports for cluster messaging, for the Raft log and for liveness checks. */
     private static final List<Integer> CLUSTER_PORTS = List.of(7355, 7356, 7357);
 
-    /** The lifeline of what runs on a server. */
     private static final int REPLICA_LIVENESS_PORT = 7358;
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
@@ -55,7 +54,7 @@ class BadInputTest {
                 "garbage.qcow2");
     }
 
-    /** Root may read everything but a folder and what is not there any more. */
+    /** Uses a directory as the image, because root can read any regular file. */
     @Test
     void rejectsUnreadableImage() throws IOException {
         var directory = Files.createDirectories(cluster.lab().sharedDirectory().resolve("folder.raw"));
@@ -131,7 +130,7 @@ class BadInputTest {
                 "4000000 MiB");
     }
 
-    /** Each server has as much, but for what runs there. */
+    /** The VM would fit on either server if nothing else ran there. */
     @Test
     void vmWaitsWithExplanationWhenNoServerHasFreeMemory() {
         for (var server : List.of("alpha", "bravo")) {
@@ -164,7 +163,7 @@ class BadInputTest {
                     .contains("urn:belay:problem:", "\"hint\"");
         }
         var sendTask = new FutureTask<>(this::sendGarbageToClusterPorts);
-        // Of its own, as it moves to where only nodes are.
+        // The task needs its own thread, because it enters a node's network namespace.
         Thread.ofPlatform().daemon().start(sendTask);
         assertThat(sendTask.get(ClusterDriver.TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
 
@@ -175,7 +174,7 @@ class BadInputTest {
         cluster.deleteVm("unharmed");
     }
 
-    /** Says whether each took a connection. */
+    /** Returns true if every port accepted a connection, and throws otherwise. */
     private boolean sendGarbageToClusterPorts() throws IOException {
         assertThat(NetworkNamespace.enter(cluster.lab().namespace("witness"))).isTrue();
         for (var node : cluster.lab().nodes()) {
@@ -187,7 +186,9 @@ class BadInputTest {
         return true;
     }
 
-    /** The cluster's ports close without an answer, before they have read all of it. */
+    /**
+     * Sends 1 MiB of random bytes. Cluster ports close the connection early, without a response.
+     */
     private static void sendGarbage(String address, int port) throws IOException {
         var garbage = new byte[1 << 20];
         new Random(port).nextBytes(garbage);
@@ -210,7 +211,7 @@ class BadInputTest {
         }
     }
 
-    /** Where the VM runs, since when, and the nodes' processes. */
+    /** Returns values that would change if the VM or a node process restarted. */
     private List<Object> captureState() {
         return List.of(
                 cluster.serverOf("unharmed"),
@@ -224,7 +225,7 @@ class BadInputTest {
 
     private void assertRejected(String spec, int status, String expectedDetail) {
         var vmsBefore = cluster.lab().get("/api/v1/vms").orElseThrow();
-        // A server that is busy may not say in time what it thinks of it.
+        // Retry, because a busy server may not validate the specification in time.
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     var response = RawApi.call(cluster.lab(), "POST", "/api/v1/vms", spec);

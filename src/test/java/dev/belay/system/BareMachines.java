@@ -10,8 +10,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Three empty machines on which tests type what the installation guide says. Unlike the nodes of a
- * lab, they have Belay's default configuration. See {@code resources/machines.sh}.
+ * Three simulated machines on which Belay is not yet set up. Tests run the commands from the
+ * installation guide on them, so Belay uses its default configuration. See {@code
+ * resources/machines.sh}.
  */
 final class BareMachines implements AutoCloseable {
     static final List<String> NAMES = List.of("alpha", "bravo", "witness");
@@ -23,8 +24,9 @@ final class BareMachines implements AutoCloseable {
     private final Process hostProcess;
 
     /**
-     * @param directory gets each machine's configuration, data and log
-     * @param environment more variables for everything that runs on them
+     * Starts the machines.
+     * @param directory the directory for each machine's configuration, data and log
+     * @param environment additional variables for every command that runs on the machines
      */
     BareMachines(Path directory, Map<String, String> environment) throws IOException {
         this.directory = directory;
@@ -39,7 +41,9 @@ final class BareMachines implements AutoCloseable {
         assertThat(firstLine).isEqualTo("up");
     }
 
-    /** Runs a line of a root shell there, and returns its output. It must succeed. */
+    /**
+     * Runs a shell command as root on a machine, asserts that it succeeds, and returns its output.
+     */
     String run(String machine, String shellCommand) throws IOException {
         System.out.println(machine + "# " + shellCommand);
         var timeoutSeconds = Long.toString(ClusterDriver.TIMEOUT.toSeconds());
@@ -56,7 +60,7 @@ final class BareMachines implements AutoCloseable {
         saveLogs();
     }
 
-    /** Copies the nodes' logs to where {@code ./belay test} keeps those of labs. */
+    /** Copies the node logs to the log directory of {@code ./belay test}. */
     private void saveLogs() throws IOException {
         var logDirectory = System.getenv("BELAY_LAB_LOGS");
         for (var name : NAMES) {

@@ -14,12 +14,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * What is over soon costs nothing: VMs live through all of it without a boot. A server that is lost
- * again and again is in {@link DampingSystemTest}.
+ * Checks that VMs survive brief outages without rebooting. A server that cannot renew its lease
+ * (its permission to run VMs) pauses its VMs until it can. {@link DampingSystemTest} covers a
+ * server that fails repeatedly.
  */
 @Tag("failover")
 class BriefOutageTest {
-    /** A node's process has time to start on a busy machine, before its server counts as lost. */
+    /**
+     * The long timeout lets a node process restart on a busy machine before its server counts as
+     * failed.
+     */
     @RegisterExtension
     static final LabExtension LAB =
             new LabExtension(
@@ -28,7 +32,6 @@ class BriefOutageTest {
 
     private static ClusterDriver cluster;
 
-    /** With a copy of its disk on the other server. */
     private static GuestClient mirroredGuest;
 
     private static GuestClient ephemeralGuest;
@@ -77,7 +80,10 @@ class BriefOutageTest {
         assertVmsSurviveSwitchRestart();
     }
 
-    /** The other nodes start anew meanwhile, and may found another cluster than theirs. */
+    /**
+     * The nodes without VMs restart during the outage, and may form a new cluster that excludes the
+     * server with the VMs.
+     */
     @Test
     void vmsOnSameServerPauseWhileNetworkSwitchRestarts() {
         var evacuatedServer = cluster.serverOf("mirrored");
@@ -145,7 +151,7 @@ class BriefOutageTest {
                 .until(() -> cluster.node(server).path("state").asText().equals("up"));
     }
 
-    /** Where it runs, and how often it had to begin elsewhere, or again. */
+    /** Returns the VM's server and failover count. */
     private static List<String> placement(String vm) {
         var vmJson = cluster.vm(vm);
         return List.of(vmJson.path("primary").asText(), vmJson.path("failovers").asText());

@@ -25,11 +25,11 @@ import java.util.stream.Stream;
 import org.awaitility.core.ConditionFactory;
 
 /**
- * Chromium, used as people use it. Its driver speaks WebDriver, which is JSON over HTTP: a library
- * for these few requests would be fetched by everybody who builds Belay.
+ * Drives Chromium the way a user would. This class sends WebDriver requests (JSON over HTTP)
+ * directly, so that building Belay does not require a library for these few requests.
  */
 final class Browser implements AutoCloseable {
-    /** WebDriver has these signs for keys that write nothing. */
+    /** WebDriver represents non-printing keys by these code points. */
     static final String TAB = "\uE004";
 
     static final String ENTER = "\uE007";
@@ -39,7 +39,7 @@ final class Browser implements AutoCloseable {
     static final int DESKTOP_WIDTH = 1280;
     private static final int PHONE_WIDTH = 375;
 
-    /** Without these Chromium looks for its makers' hosts. */
+    /** Several of these flags keep Chromium from contacting its vendor's hosts. */
     private static final List<String> CHROMIUM_FLAGS =
             List.of(
                     "--headless",
@@ -61,9 +61,7 @@ final class Browser implements AutoCloseable {
     private final Process driver;
     private final String sessionUrl;
 
-    /**
-     * @param directory takes all that the browser writes
-     */
+    /** Starts a browser that writes all its files to {@code directory}. */
     Browser(Path directory) throws IOException {
         var log = directory.resolve("driver.log");
         driver =
@@ -89,7 +87,7 @@ final class Browser implements AutoCloseable {
         var args = new ArrayList<>(CHROMIUM_FLAGS);
         args.add("--user-data-dir=" + directory.resolve("profile"));
         if (Files.getOwner(Path.of("/proc/self")).getName().equals("root")) {
-            args.add("--no-sandbox"); // Chromium does not start for root otherwise.
+            args.add("--no-sandbox"); // Chromium refuses to run as root without this flag.
         }
         var program =
                 Stream.of(Objects.requireNonNull(System.getenv("PATH")).split(":"))
@@ -102,8 +100,8 @@ final class Browser implements AutoCloseable {
                 Map.of(
                         "alwaysMatch",
                         Map.of(
-                                // As a user who confirms the warning about a node's own
-                                // certificate.
+                                // Act like a user who accepts the warning about a node's
+                                // self-signed certificate.
                                 "acceptInsecureCerts",
                                 true,
                                 "goog:chromeOptions",
@@ -117,8 +115,8 @@ final class Browser implements AutoCloseable {
     }
 
     /**
-     * Loads a page anew, until its scripts have drawn something. Chromium drops all its requests
-     * when another lab gives this machine an address.
+     * Loads a page, and retries until its scripts have rendered content. Chromium aborts all
+     * requests whenever a concurrent test adds an IP address to this machine.
      */
     void open(URI url) {
         poll()
@@ -129,7 +127,7 @@ final class Browser implements AutoCloseable {
                 });
     }
 
-    /** Tells what an expression of JavaScript is in the page. */
+    /** Evaluates a JavaScript expression in the page. */
     JsonNode evaluate(String expression) {
         return post(
                 sessionUrl + "/execute/sync",
@@ -140,7 +138,7 @@ final class Browser implements AutoCloseable {
         poll().alias(expression).until(() -> evaluate(expression).asBoolean());
     }
 
-    /** Tells what people can read in the first element that a selector of CSS finds. */
+    /** Returns the visible text of the first element that matches a CSS selector. */
     String text(String selector) {
         return evaluate("document.querySelector(`%s`)?.innerText ?? ''".formatted(selector)).asText();
     }
@@ -149,7 +147,9 @@ final class Browser implements AutoCloseable {
         poll().untilAsserted(() -> assertThat(text(selector)).as(selector).contains(parts));
     }
 
-    /** Clicks the link, button or option that begins so, as soon as a mouse could. */
+    /**
+     * Clicks the link, button or option whose text starts with {@code label}, once it is clickable.
+     */
     void click(String label) {
         var xpath =
                 "(//dialog[@open] | //body[not(.//dialog[@open])])//*[self::a or self::button or self::option][starts-with(normalize-space(), '%s')]"
@@ -157,7 +157,7 @@ final class Browser implements AutoCloseable {
         poll().untilAsserted(() -> post(findElementUrl("xpath", xpath) + "/click", Map.of()));
     }
 
-    /** Types into the field of this name, instead of what it had. */
+    /** Replaces the content of the named field by typing. */
     void fill(String name, String text) {
         var fieldUrl =
                 poll()
@@ -172,12 +172,12 @@ final class Browser implements AutoCloseable {
         type(text);
     }
 
-    /** Presses one key after the other, wherever the keyboard is. */
+    /** Types into the focused element. */
     void type(String keys) {
         keys.chars().forEach(key -> press(Character.toString(key)));
     }
 
-    /** Presses keys together, and lets go of the last one first. */
+    /** Presses a key combination, and releases the keys in reverse order. */
     void press(String... keys) {
         var keyActions =
                 Stream.concat(
@@ -190,7 +190,7 @@ final class Browser implements AutoCloseable {
                 Map.of("actions", List.of(Map.of("type", "key", "id", "keys", "actions", keyActions))));
     }
 
-    /** Follows a link or presses a button by Tab and Enter alone. */
+    /** Follows a link or presses a button using only Tab and Enter. */
     void activateByKeyboard(String label) {
         poll()
                 .pollInterval(Duration.ofMillis(10))
@@ -201,7 +201,7 @@ final class Browser implements AutoCloseable {
         press(ENTER);
     }
 
-    /** Gives the window a width in pixels, and lets its system be light or dark. */
+    /** Sets the window width in pixels and the preferred color scheme, light or dark. */
     void emulateDisplay(int width, String colorScheme) {
         sendDevToolsCommand(
                 "Emulation.setDeviceMetricsOverride",
@@ -213,7 +213,10 @@ final class Browser implements AutoCloseable {
                         List.of(Map.of("name", "prefers-color-scheme", "value", colorScheme))));
     }
 
-    /** Lets requests to these addresses fail from now on, and no others. */
+    /**
+     * Makes requests fail if their URL matches any of the patterns. Each call replaces the previous
+     * patterns.
+     */
     void blockUrls(String... patterns) {
         sendDevToolsCommand("Network.enable", Map.of());
         sendDevToolsCommand("Network.setBlockedURLs", Map.of("urls", List.of(patterns)));
@@ -227,7 +230,7 @@ final class Browser implements AutoCloseable {
                                 .asText());
     }
 
-    /** Tells what scripts have thrown since this was last asked. */
+    /** Returns the uncaught script errors since the previous call. */
     List<String> drainScriptErrors() {
         return post(sessionUrl + "/se/log", Map.of("type", "browser"))
                 .valueStream()
@@ -276,13 +279,15 @@ final class Browser implements AutoCloseable {
         client.shutdownNow();
     }
 
-    /** Presses a button, and confirms. */
     void submitAndAwaitClose(String label, String... namesAndValues) {
         submitDialog(label, namesAndValues);
         poll().untilAsserted(() -> assertThat(text("dialog[open]")).isEmpty());
     }
 
-    /** Takes pictures of the page as it is. In none may it be wider than its window. */
+    /**
+     * Saves a screenshot for each width and color scheme, and asserts that the page is never wider
+     * than the window.
+     */
     void saveScreenshots(String name) throws IOException {
         Files.createDirectories(SCREENSHOT_DIRECTORY);
         for (int width : List.of(PHONE_WIDTH, DESKTOP_WIDTH)) {
@@ -297,7 +302,7 @@ final class Browser implements AutoCloseable {
         }
     }
 
-    /** Chooses a file as in the browser's file dialog. */
+    /** Selects a file in the page's file input. */
     void attachFile(Path file) {
         poll()
                 .untilAsserted(() ->
@@ -306,7 +311,7 @@ final class Browser implements AutoCloseable {
                                 Map.of("text", file.toString())));
     }
 
-    /** Opens a dialog, fills in pairs of field name and text, and confirms. */
+    /** Clicks {@code label} to open a dialog, fills in its fields, and submits it. */
     void submitDialog(String label, String... namesAndValues) {
         click(label + "…");
         for (int k = 0; k < namesAndValues.length; k += 2) {

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Wall clocks jump; leases, leashes and failure detectors do not care. */
+/** Checks that wall clock jumps do not affect leases, watchdogs or failure detectors. */
 @Tag("failover")
 class ClockJumpTest {
     @RegisterExtension
@@ -24,7 +24,10 @@ class ClockJumpTest {
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    /** One process after the other is replaced, so that none is left that was there. */
+    /**
+     * Disarming disables automatic failover for a period. The test restarts every node process in
+     * turn, so that the cluster cannot time the period with an in-memory timer.
+     */
     @Test
     void disarmingLastsRequestedDurationDespiteClockSkew() {
         var lab = cluster.lab();
@@ -91,7 +94,7 @@ class ClockJumpTest {
                                         .isCloseTo(
                                                 Instant.now().plus(jump),
                                                 within(1, ChronoUnit.MINUTES)));
-                // Longer than a lease.
+                // Observe the VM for longer than a lease lasts.
                 await("VM is stable after a jump by " + jump)
                         .during(Duration.ofSeconds(6))
                         .atMost(ClusterDriver.TIMEOUT)
@@ -103,19 +106,23 @@ class ClockJumpTest {
             assertThat(history.bootCount()).isEqualTo(1);
             assertThat(cluster.epoch("timeless")).isEqualTo(epoch);
 
-            // An hour behind, the server dies; the others' clocks are right.
+            // The server fails while its clock is an hour behind. The other clocks are correct.
             cluster.lab().kill(server);
             cluster.awaitNewerEpoch("timeless", epoch, guest);
             history.check();
         }
-        // And it comes back with its wrong clock.
+        // The server restarts with its clock still wrong.
         cluster.lab().start(server);
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         cluster.assertSingleQemu("timeless");
         cluster.deleteVm("timeless");
     }
 
-    /** QEMU counts by that clock when the next checkpoint is due. */
+    /**
+     * In lockstep, QEMU periodically copies the VM's state to a second server. It schedules these
+     * checkpoints by the wall clock, so a backward jump could postpone the next checkpoint by an
+     * hour.
+     */
     @Test
     void lockstepVmStaysReachableWhenClockJumpsBack() {
         var lab = cluster.lab();

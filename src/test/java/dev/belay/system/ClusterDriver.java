@@ -11,8 +11,8 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * What the tests ask of a lab's cluster, and wait for. Waits are bounded generously: they catch a
- * hang, they measure nothing.
+ * Queries and controls a lab (a cluster simulated on this machine) for system tests. Timeouts are
+ * generous, because they detect hangs and do not measure performance.
  */
 record ClusterDriver(Lab lab) {
     static final Duration TIMEOUT = Duration.ofSeconds(240);
@@ -23,14 +23,18 @@ record ClusterDriver(Lab lab) {
         return new GuestClient(vm.address());
     }
 
-    /** On a shared disk, with one acknowledged line in its file. */
+    /** Creates a VM on a shared disk, and has its guest store one line of test data. */
     GuestClient createVmWithOneLine(String name) {
         var guest = createVm(name, TestVm.Disk.SHARED);
         assertThat(guest.append("kept")).contains(1L);
         return guest;
     }
 
-    /** It runs once, on the other server, with its line; the report tells the node's refusals. */
+    /**
+     * Asserts that the VM has left {@code previousServer}, has a single QEMU, and still has its one
+     * line of test data. The failover report must also mention that the failed node refused
+     * connections.
+     */
     void assertFailedOverAfterRefusedConnections(String name, GuestClient guest, String previousServer) {
         assertThat(serverOf(name)).isEqualTo(otherServer(previousServer));
         assertSingleQemu(name);
@@ -39,18 +43,20 @@ record ClusterDriver(Lab lab) {
                 .anySatisfy(step -> assertThat(step).contains(previousServer + " refused", "node process"));
     }
 
-    /** Lets the cluster use what this build has new, without the usual wait. */
+    /**
+     * Enables this build's new features immediately. By default, the cluster first waits for a
+     * while.
+     */
     void finishUpdate() {
         assertThat(RawApi.call(lab, "POST", "/api/v1/cluster/version/finish", "").status())
                 .isEqualTo(200);
     }
 
-    /** As the API shows it. */
     JsonNode node(String name) {
         return lab.get("/api/v1/servers/" + name).orElseThrow();
     }
 
-    /** The process id of a node's JVM, which must run. */
+    /** Returns the process ID of the node's JVM, which must be running. */
     long nodePid(String node) {
         return lab.status().nodes().stream()
                 .filter(status -> status.name().equals(node))
@@ -61,8 +67,9 @@ record ClusterDriver(Lab lab) {
     }
 
     /**
-     * What the cluster says would become of a VM if a server died now. A server that has just come
-     * back may not be counted on at once.
+     * Waits until the cluster predicts that a failure of {@code server} would have the given
+     * outcome for the VM. The prediction may lag, because a server that has just rejoined is not
+     * immediately eligible as a failover target.
      */
     JsonNode awaitForecast(String server, String vm, String outcome) {
         return await().atMost(TIMEOUT)
@@ -79,17 +86,15 @@ record ClusterDriver(Lab lab) {
                         prediction -> prediction.path("outcome").asText().equals(outcome));
     }
 
-    /**
-     * @param actionPath {@code /activate}, say
-     */
+    /** Requests an action on a server, such as {@code /activate}. */
     void postServerAction(String server, String actionPath) {
         assertThat(RawApi.call(lab, "POST", "/api/v1/servers/" + server + actionPath, "").status())
                 .isEqualTo(202);
     }
 
     /**
-     * Repairs all that was broken of this server. Its node's process is replaced then: a new one
-     * trusts a disk that is well, and an old one wants to see that for half a minute.
+     * Repairs the server's failed components and, if there were any, restarts its node process. A
+     * new process trusts a healthy disk immediately, whereas the old process would wait 30 seconds.
      */
     void repair(String server) {
         if (!lab.repair(server, ComponentFault.Component.values()).isEmpty()) {
@@ -98,7 +103,6 @@ record ClusterDriver(Lab lab) {
         }
     }
 
-    /** Every VM has left it. */
     void awaitEvacuated(String server) {
         await().atMost(TIMEOUT)
                 .ignoreExceptions()
@@ -108,7 +112,10 @@ record ClusterDriver(Lab lab) {
                 });
     }
 
-    /** By the word of who decides about it, and not by what another node last knew of it. */
+    /**
+     * Returns the VM's current state. This method retries for as long as the API replies with a
+     * cached copy.
+     */
     JsonNode vm(String name) {
         return await().atMost(TIMEOUT)
                 .pollDelay(Duration.ZERO)
@@ -137,7 +144,10 @@ record ClusterDriver(Lab lab) {
         await().atMost(TIMEOUT).until(guest::isReachable);
     }
 
-    /** The VM runs with a newer epoch than this, and its guest answers. */
+    /**
+     * Waits until the VM runs with an epoch greater than {@code epoch} and its guest responds. Each
+     * start of a VM increases its epoch.
+     */
     void awaitNewerEpoch(String name, long epoch, GuestClient guest) {
         await().atMost(TIMEOUT)
                 .ignoreExceptions()
@@ -155,7 +165,10 @@ record ClusterDriver(Lab lab) {
                 .orElseThrow();
     }
 
-    /** Of the last failover. A node that is cut off, and answers first, may not know of it yet. */
+    /**
+     * Returns the latest failover report. This method retries, because the responding node may be
+     * partitioned from the cluster and lack the report.
+     */
     JsonNode lastFailoverReport(String name) {
         var reports =
                 await().atMost(TIMEOUT)
@@ -174,7 +187,10 @@ record ClusterDriver(Lab lab) {
         return lab.get("/api/v1/health/ready").orElseThrow().path("journalLeader").asText();
     }
 
-    /** A node that was fenced may end and start anew while it is asked. */
+    /**
+     * Deletes the VM and waits for its removal. Polling errors are ignored, because a fenced node
+     * may restart meanwhile.
+     */
     void deleteVm(String name) {
         lab.delete("/api/v1/vms/" + name + "?force=true");
         await().atMost(TIMEOUT)
@@ -183,15 +199,17 @@ record ClusterDriver(Lab lab) {
     }
 
     /**
-     * The process table's word, not Belay's: on how many servers a QEMU of the VM runs. One that is
-     * cut off may have another, which stands until it hears that it was fenced.
+     * Asserts that the process table, rather than Belay's API, shows exactly one running QEMU for
+     * the VM. A partitioned server may still have a paused QEMU until it is notified that it was
+     * fenced.
      */
     void assertSingleQemu(String name) {
         assertThat(lab.runningQemus(name)).as("running QEMUs of %s", name).hasSize(1);
     }
 
     /**
-     * After a move or the end of a pair the copy that nobody hears any more ends in its own time.
+     * Waits until only one QEMU runs the VM. After a migration, or when replication ends, the
+     * obsolete QEMU exits asynchronously.
      */
     void awaitSingleQemu(String name) {
         await().atMost(TIMEOUT).untilAsserted(() -> assertSingleQemu(name));

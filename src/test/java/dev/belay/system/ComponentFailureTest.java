@@ -12,7 +12,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** A VM at level COMPONENT, whose clients do not notice that a part of a server has failed. */
+/**
+ * Injects disk faults under a VM at protection level COMPONENT. At this level, the VM's disk is
+ * mirrored to a second server, and the failure of one disk must not affect clients.
+ */
 @Tag("disks")
 class ComponentFailureTest {
     private static final String VM = "parts";
@@ -53,7 +56,10 @@ class ComponentFailureTest {
         survivesLocalDiskFault(ComponentFault.DISK_ERROR);
     }
 
-    /** It runs on over the copy, and then where that is. */
+    /**
+     * The VM first uses the mirror server's disk over the network, and then migrates to that
+     * server.
+     */
     @ParameterizedTest
     @EnumSource(names = "DISK_(?!ERROR).*", mode = EnumSource.Mode.MATCH_ANY)
     void survivesLocalDiskFault(ComponentFault fault) {
@@ -80,7 +86,10 @@ class ComponentFailureTest {
         assertThat(cluster.serverOf(VM)).isEqualTo(server);
     }
 
-    /** Only what needs new room there costs it its copy. */
+    /**
+     * This test does not wait for mirroring to stop, because a full disk fails only those writes
+     * that allocate space.
+     */
     @Test
     void survivesFullMirrorDisk() {
         var server = cluster.serverOf(VM);
@@ -97,7 +106,10 @@ class ComponentFailureTest {
         });
     }
 
-    /** Then nobody has its disk, and it starts from the newest as soon as that is back. */
+    /**
+     * The VM stops when neither disk works. It restarts once the up-to-date copy is available
+     * again.
+     */
     @Test
     void keepsWritesWhenBothDisksFailInEitherOrder() {
         for (boolean localFailsFirst : new boolean[] {true, false}) {

@@ -19,14 +19,18 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The console in a real browser, in front of a real cluster. Pictures of each page stay in {@code
- * target/pictures}, for people to look at.
+ * Tests the web console in a real browser against a real cluster. Screenshots of each page are kept
+ * in {@code target/pictures} for manual review. The browser connects to the witness, a node that
+ * runs no VMs.
  */
 @Tag("console")
 class ConsoleLabTest {
     private static final String WITNESS = "witness";
 
-    /** This counts the pixels that are not black on the guest's screen, as the page shows it. */
+    /**
+     * A JavaScript expression that counts the non-black pixels on the canvas that shows the guest's
+     * screen.
+     */
     private static final String LIT_PIXEL_COUNT =
             """
             [...document.querySelectorAll('vm-screen > :not([hidden]) canvas')]
@@ -43,7 +47,7 @@ class ConsoleLabTest {
 
     @TempDir private Path directory;
 
-    @SuppressWarnings("NullAway.Init") // Each test gets one before it begins.
+    @SuppressWarnings("NullAway.Init") // Initialized before each test.
     private Browser browser;
 
     @BeforeEach
@@ -188,7 +192,9 @@ class ConsoleLabTest {
         browser.awaitText("h1", originalServer + " is up");
     }
 
-    /** For a page, an update is that its node ends and starts again. */
+    /**
+     * This also covers a software update, which is a node restart from the page's point of view.
+     */
     @Test
     void pageSurvivesNodeRestartAndLinksToAnotherNode() throws IOException {
         open(WITNESS, "#/new");
@@ -210,7 +216,10 @@ class ConsoleLabTest {
         browser.awaitText(".map", "later");
     }
 
-    /** A node that has just started may refuse a question, and then nothing changes for hours. */
+    /**
+     * A newly started node may reject a request. The page must retry by itself, because it
+     * otherwise refreshes only when the cluster changes, which may take hours.
+     */
     @Test
     void retriesFailedRequestEvenIfClusterDoesNotChange() {
         browser.blockUrls("*/api/v1/overview");
@@ -284,11 +293,14 @@ class ConsoleLabTest {
                         () -> assertThat(cluster.vm("shop").at(field).asText()).isEqualTo(value));
     }
 
-    /** The guest tells on its serial line that it has the keys, and the picture shows them. */
+    /**
+     * Types the text, and checks that the guest echoes input to both its serial port and its
+     * screen.
+     */
     private void typeIntoScreen(String text) {
         browser.awaitTrue("document.querySelector('vm-screen')?.dataset.state === 'connected'");
         browser.activateByKeyboard("Capture keyboard");
-        // The firmware swallows what is typed while it boots.
+        // The firmware discards input while it boots.
         await().atMost(ClusterDriver.TIMEOUT)
                 .pollInterval(Duration.ofSeconds(1))
                 .untilAsserted(() -> {
@@ -305,21 +317,22 @@ class ConsoleLabTest {
     }
 
     /**
-     * Makes the image of a guest that takes letters from its keyboard and its serial line, and
-     * writes them in capitals to that line and to its screen. No echo on the way would do that.
+     * Writes the disk image of a tiny guest. The guest reads its keyboard and serial port, and
+     * echoes the input to the serial port and the screen. It converts the input to uppercase, which
+     * proves that the echo comes from the guest.
      */
     private Path writeEchoGuestImage() throws IOException {
         var program =
                 HexFormat.of()
                         .parseHex(
-                                "fbf4" // wait: sti; hlt
-                                        + "b401cd167406" // Is there a key? If not, go to line.
-                                        + "30e4cd16eb0b" // Take the key, and go to write.
-                                        + "bafd03eca80174ea" // line: Is there a byte? If not, wait.
-                                        + "b2f8ec" // Take the byte.
-                                        + "3c6172022c20" // write: Make a capital of a small letter.
-                                        + "baf803ee" // Send it on the line.
-                                        + "b40ecd10ebd7"); // Show it on the screen, and wait.
+                                "fbf4" // Label "wait": enable interrupts and halt.
+                                        + "b401cd167406" // If no key is pending, jump to "serial".
+                                        + "30e4cd16eb0b" // Read the key, and jump to "write".
+                                        + "bafd03eca80174ea" // Label "serial": if no byte is pending, jump to "wait".
+                                        + "b2f8ec" // Read the byte.
+                                        + "3c6172022c20" // Label "write": convert to uppercase.
+                                        + "baf803ee" // Write to the serial port.
+                                        + "b40ecd10ebd7"); // Write to the screen, and jump to "wait".
         var image = new byte[1024 * 1024];
         System.arraycopy(program, 0, image, 0, program.length);
         image[510] = 0x55;

@@ -18,10 +18,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** An administrator's day in the browser, without a shell. */
+/** Performs everyday administration tasks entirely in the web console. */
 @Tag("console")
 class ConsoleWorkflowsTest {
-    /** The installer marks the chosen answer with a red bar. */
+    /**
+     * A JavaScript expression that checks the guest's screen for the Debian installer's red
+     * selection bar.
+     */
     private static final String IS_PROMPT_VISIBLE =
             """
             [...document.querySelectorAll('vm-screen > :not([hidden]) canvas')].some((it) => it.width

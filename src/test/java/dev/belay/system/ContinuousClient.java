@@ -15,13 +15,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 
 /**
- * Somebody who sends the guest a line, waits for the reply and sends the next at once, all on one
+ * A client that repeatedly sends a line to the guest and waits for the reply, all on one
  * connection.
  */
 final class ContinuousClient implements AutoCloseable {
     private static final int CONNECT_TIMEOUT_MILLIS = 5_000;
 
-    /** Longer than any failover; a reply that takes longer is lost. */
+    /** Exceeds the duration of any failover, so a reply that takes longer counts as lost. */
     private static final int REPLY_TIMEOUT_MILLIS = 60_000;
 
     private final Socket socket = new Socket();
@@ -73,8 +73,7 @@ final class ContinuousClient implements AutoCloseable {
     }
 
     /**
-     * Waits for this many replies from now on.
-     *
+     * Waits for {@code count} additional replies.
      * @throws CompletionException if the connection is lost
      */
     void awaitMoreReplies(int count) {
@@ -89,8 +88,7 @@ final class ContinuousClient implements AutoCloseable {
     }
 
     /**
-     * Waits for the reply to what was sent last, and sends no more.
-     *
+     * Stops sending, and waits for the outstanding reply.
      * @return all replies
      * @throws CompletionException if the connection was lost
      */

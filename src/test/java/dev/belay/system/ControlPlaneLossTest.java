@@ -17,17 +17,26 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** What decides dies, one part at a time, and then everything at once. */
+/**
+ * Injects failures into the control plane, which consists of the journal (the cluster's Raft log)
+ * and the nodes that vote on it.
+ */
 @Tag("failover")
 class ControlPlaneLossTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
-    /** Longer than a lease, and than whoever waits it out. */
+    /**
+     * Long enough to cause a failover if a server could not renew its lease (its permission to run
+     * VMs).
+     */
     private static final Duration LINK_OUTAGE = Duration.ofSeconds(6);
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    /** The witness votes and is the arbiter of every VM. */
+    /**
+     * The witness runs no VMs. It votes, and it is the coordinator: the node that hosts the
+     * decision logic of every VM.
+     */
     @Test
     void vmKeepsRunningWhenCoordinatingWitnessFails() {
         var guest = cluster.createVm("web", TestVm.Disk.EPHEMERAL);
@@ -39,7 +48,7 @@ class ControlPlaneLossTest {
         assertThat(guest.bootId()).isEqualTo(bootId);
         assertThat(cluster.epoch("web")).isEqualTo(epoch);
 
-        // The decider has moved: it still answers QEMU's death.
+        // The new coordinator must still react when QEMU exits.
         ProcessHandle.of(cluster.lab().qemus("web").getFirst().pid())
                 .orElseThrow()
                 .destroyForcibly();
@@ -75,7 +84,10 @@ class ControlPlaneLossTest {
         cluster.deleteVm("db");
     }
 
-    /** The one that does not lead has its lease renewed by way of the witness. */
+    /**
+     * One server is the leader. The other server can no longer reach it directly, and must renew
+     * its lease through the witness.
+     */
     @Test
     void vmsKeepRunningWhenLinkToJournalLeaderIsCut() {
         var vms = List.of("vm1", "vm2");
@@ -97,7 +109,10 @@ class ControlPlaneLossTest {
         vms.forEach(cluster::deleteVm);
     }
 
-    /** A busy witness may lead again as soon as it is back: then the same once more. */
+    /**
+     * Restarts the witness until a server is the journal leader. On a busy machine, the witness may
+     * regain leadership as soon as it rejoins.
+     */
     private void electServerAsLeader() {
         await().atMost(ClusterDriver.TIMEOUT.multipliedBy(3))
                 .until(() -> {
@@ -132,7 +147,10 @@ class ControlPlaneLossTest {
         cluster.deleteVm("phoenix");
     }
 
-    /** As with a UPS. The last server's guest would be killed if the others were gone before it. */
+    /**
+     * Simulates a shutdown triggered by a UPS. The last guest would be killed if the other voters
+     * exited before it stopped.
+     */
     @Test
     void simultaneousShutdownKeepsQuorumUntilLastGuestStops() {
         var guest = cluster.createVm("last", TestVm.Disk.SHARED);
@@ -155,7 +173,10 @@ class ControlPlaneLossTest {
         cluster.deleteVm("last");
     }
 
-    /** How often all that ran there had ended, and a majority knew it, before the node went. */
+    /**
+     * Counts the server's graceful shutdowns. A shutdown is graceful if the journal recorded that
+     * all of the server's VMs had stopped before the node exited.
+     */
     private long gracefulShutdownCount(String server) {
         try (var lines = Files.lines(cluster.lab().log(server))) {
             return lines.filter(line -> line.contains("no VMs are left")).count();
@@ -164,7 +185,10 @@ class ControlPlaneLossTest {
         }
     }
 
-    /** A decision goes through: a VM that no server can take is created, and removed again. */
+    /**
+     * Waits until the cluster can commit a decision, by creating a stopped VM and deleting it
+     * again.
+     */
     private void awaitJournalWritable(String alias) {
         await(alias)
                 .atMost(ClusterDriver.TIMEOUT)
@@ -183,7 +207,7 @@ class ControlPlaneLossTest {
                 .formatted(name);
     }
 
-    /** On that server, or nowhere. */
+    /** Returns the specification of a VM that may run only on {@code server}. */
     static String spec(String name, String server) {
         return spec(name)
                 .replace("\"cpus\"", "\"placement\": {\"only\": [\"" + server + "\"]}, \"cpus\"");

@@ -15,7 +15,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** An operator stops automatic moves for a while, and a server is lost again and again. */
+/**
+ * Tests damping, which limits Belay's automatic actions. It covers disarming (temporarily disabling
+ * failover), the quarantine of servers that fail repeatedly, and maintenance mode.
+ */
 @Tag("failover")
 class DampingSystemTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("calm");
@@ -74,7 +77,7 @@ class DampingSystemTest {
             cluster.lab().start(flappingServer);
             cluster.lab().awaitReady(flappingServer, ClusterDriver.TIMEOUT);
         }
-        // The node that has just started may be a moment behind the one that said so.
+        // The restarted node may briefly lag behind the node that reported the quarantine.
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
@@ -98,7 +101,7 @@ class DampingSystemTest {
         cluster.deleteVm("pinned");
     }
 
-    /** Those with mirrored disks: {@link MirrorTest}; on two servers: {@link LockstepTest}. */
+    /** {@link MirrorTest} covers mirrored disks, and {@link LockstepTest} covers lockstep VMs. */
     @ParameterizedTest
     @EnumSource(
             value = TestVm.Disk.class,
@@ -129,7 +132,7 @@ class DampingSystemTest {
         cluster.deleteVm(name);
     }
 
-    /** What each node says of a server. */
+    /** Returns each node's explanation of the server's state. */
     private List<String> explanations(String server) {
         return cluster.lab().apis().stream()
                 .map(api ->

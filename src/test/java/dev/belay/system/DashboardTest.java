@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
+/** Checks the Grafana dashboard that ships with Belay. */
 class DashboardTest {
     @Test
     void noTileIsGreenWithoutData() throws IOException {

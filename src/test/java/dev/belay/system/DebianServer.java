@@ -16,11 +16,14 @@ import java.util.Arrays;
 import java.util.Objects;
 import java.util.stream.Collectors;
 
-/** A VM of what {@code deployment/guest/server.sh} makes, with a SATA disk and an e1000e card. */
+/**
+ * A test VM with a SATA disk and an e1000e NIC. It runs the Debian server image that {@code
+ * deployment/guest/server.sh} builds.
+ */
 record DebianServer(Lab lab, String name, String address) {
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** Returns when it answers. */
+    /** Creates the VM, and waits until its guest responds. */
     static DebianServer create(Lab lab, String name, String firmware) throws IOException {
         return create(
                 lab,
@@ -34,7 +37,7 @@ record DebianServer(Lab lab, String name, String address) {
                                 .formatted(firmware, buildArtifact("disk"))));
     }
 
-    /** Makes a VM of a backup, with an address of its own, and returns when it answers. */
+    /** Restores a backup as a new VM with its own address, and waits until its guest responds. */
     static DebianServer restore(Lab lab, String name, Path backup) throws IOException {
         var spec = (ObjectNode) JSON.readTree(backup.resolve("vm.json").toFile());
         return create(lab, name, spec.put("level", "restart"));
@@ -55,7 +58,10 @@ record DebianServer(Lab lab, String name, String address) {
         return server;
     }
 
-    /** The guest takes its address from its MAC. */
+    /**
+     * Encodes an IP address in a MAC address. The guest configures its IP address by decoding its
+     * MAC address.
+     */
     static String macFor(String address) {
         return Arrays.stream(address.split("\\.", -1))
                 .map(octet -> "%02x".formatted(Integer.parseInt(octet)))
@@ -79,7 +85,6 @@ record DebianServer(Lab lab, String name, String address) {
         await().atMost(DebianGuest.BOOT_TIMEOUT).until(() -> startSsh("true").waitFor() == 0);
     }
 
-    /** Waits until a second server has all that the VM needs. */
     void awaitProtected() {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
@@ -91,14 +96,12 @@ record DebianServer(Lab lab, String name, String address) {
                 });
     }
 
-    /**
-     * @param actionPath {@code /protect?level=system}, say
-     */
+    /** Requests an action on the VM, such as {@code /protect?level=system}. */
     RawApi.Response postAction(String actionPath) {
         return RawApi.call(lab, "POST", "/api/v1/vms/" + name + actionPath, "");
     }
 
-    /** Runs a line of the shell as its root, and returns what that printed. */
+    /** Runs a shell command as root in the guest, and returns its output. */
     String run(String command) throws IOException, InterruptedException {
         var ssh = startSsh(command);
         var output = new String(ssh.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
@@ -130,7 +133,7 @@ record DebianServer(Lab lab, String name, String address) {
         }
     }
 
-    /** Has the cluster plan backups, and returns the first one when it is whole. */
+    /** Schedules backups, and returns the first backup once it is complete. */
     JsonNode backUp(Path directory) {
         var planPath = "/api/v1/vms/" + name + "/backup/plan";
         var planResponse = RawApi.call(lab, "PUT", planPath, "{\"to\": \"%s\"}".formatted(directory));

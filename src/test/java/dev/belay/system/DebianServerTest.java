@@ -10,8 +10,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A Debian server with GRUB, UEFI, SATA and e1000e goes through all levels, and is saved while it
- * writes.
+ * Runs a Debian VM that uses GRUB, UEFI, SATA and an e1000e NIC. The test takes the VM through
+ * every protection level, and backs it up while the guest writes to disk.
  */
 @Tag("guests")
 class DebianServerTest {
@@ -64,7 +64,10 @@ class DebianServerTest {
         }
     }
 
-    /** Its agent tells its address, and shuts it down when nothing listens to the power button. */
+    /**
+     * Checks that the guest agent reports the guest's IP address, and that the agent can shut down
+     * a guest that ignores the power button.
+     */
     private void checkGuestAgent(DebianServer vm) throws Exception {
         assertThat(
                         RawApi.call(

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The image and the compose file, on a Docker engine that starts for them. */
+/** Tests the Docker image and the Compose file on a dedicated Docker engine. */
 @Tag("packaging")
 class DockerTest {
     private static final String ENGINE_SCRIPT = "resources/docker-engine.sh";
@@ -19,7 +19,7 @@ class DockerTest {
     @BeforeAll
     static void buildImages() throws IOException {
         Script.assumeRelocatableJdk();
-        removeWorkDirectory(); // what a killed run has left
+        removeWorkDirectory(); // A killed run may have left files.
         Script.run(
                 "env",
                 "IMAGES=" + WORK_DIRECTORY,
@@ -34,7 +34,7 @@ class DockerTest {
         Script.run("rm", "-rf", "--one-file-system", WORK_DIRECTORY.toString());
     }
 
-    /** Fails if the script does, which stops at its first failed check. */
+    /** Runs a test script, and asserts that all of its checks pass. */
     private static String run(String script) throws IOException {
         return Script.run(
                 "env",
@@ -72,7 +72,10 @@ class DockerTest {
                         "--cap-add");
     }
 
-    /** Docker drops what bridges forward, and has a place for the machine's own rules. */
+    /**
+     * Docker's firewall drops bridged traffic by default. Belay adds an exception to the chain that
+     * Docker reserves for user rules.
+     */
     @Test
     void clientsReachVmThroughDockerFirewall() throws IOException {
         var output =

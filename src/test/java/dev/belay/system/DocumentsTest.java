@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What the documents point to is there: pages, their headings, files, and tests. */
+/** Checks the documentation for broken references to pages, headings, files and tests. */
 class DocumentsTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
     private static final Pattern TEST_REFERENCE = Pattern.compile("`(\\w+Test)\\b");
@@ -36,7 +36,10 @@ class DocumentsTest {
         LinkChecker.checkPage(document, ROOT);
     }
 
-    /** Packages have no checkout beside the manual, so it takes along what it points to. */
+    /**
+     * Packages install the manual without the repository, so the manual must include the files that
+     * it links to.
+     */
     @Test
     void packagedManualIncludesAllLinkTargets(@TempDir Path directory) throws IOException {
         var manual = directory.resolve("docs");
@@ -62,7 +65,7 @@ class DocumentsTest {
 
     private static Set<String> testClassNames() throws IOException {
         try (var modules = Files.list(ROOT)) {
-            // Not all there is: builds may run in it.
+            // Walk only the test sources, because concurrent builds may modify other directories.
             return Stream.concat(Stream.of(ROOT), modules)
                     .map(module -> module.resolve("src/test/java"))
                     .filter(Files::isDirectory)

@@ -8,7 +8,10 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
-/** Somebody at the switch between a lab's nodes, who hears all and may speak to each. */
+/**
+ * Simulates an outsider who is attached to the network switch of a test cluster. The outsider sees
+ * all traffic and can try to connect to each node.
+ */
 final class Eavesdropper {
     private static final Pattern PACKET_COUNTER = Pattern.compile("packets (\\d+) bytes");
     private static final String ADDRESS_FORMAT = "10.90.%s.250/24";
@@ -30,8 +33,8 @@ final class Eavesdropper {
     }
 
     /**
-     * Begins to count what nodes send each other, apart from what the tunnel encrypts. A kernel
-     * that boots may also say (ICMP) that the tunnel is not there yet.
+     * Starts counting encrypted and plaintext packets between nodes. ICMP is not counted, because a
+     * booting node sends "port unreachable" in plaintext until its encrypted tunnel is up.
      */
     void startCounting() throws IOException {
         loadRules(
@@ -67,7 +70,9 @@ final class Eavesdropper {
                 .orElseThrow(() -> new AssertionError("no such counter in " + rules));
     }
 
-    /** Whether a node's port answers a stranger on the cluster's network. */
+    /**
+     * Returns whether a node's port accepts a connection from an outsider on the cluster network.
+     */
     boolean canConnect(String node, int port) {
         return runInSwitch(
                         "timeout",

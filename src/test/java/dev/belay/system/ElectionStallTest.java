@@ -10,10 +10,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * The lease outlasts the loss of the journal's leader (safety.md 12), with the times that a node
- * has by default. The one test that asserts a time: the product promises it, on a machine whose
- * disk and processors are there when they are needed. Whether they were is measured beside it. So
- * it needs the machine for itself.
+ * Checks that a Raft election finishes before a server's lease (its permission to run VMs) expires
+ * (safety.md 12). A stall is the time for which the Raft log is unavailable after its leader fails.
+ *
+ * <p>Belay guarantees this time limit only with default timeouts and on a host whose disk and CPUs
+ * are responsive. The test therefore also measures the host's responsiveness, and must run alone on
+ * the machine.
  */
 @Tag("journal")
 class ElectionStallTest {

@@ -14,7 +14,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A mirrored VM on the fast path, in a cluster and through the command line. */
+/**
+ * Tests the CLI commands on a mirrored VM that uses the fast path. On the fast path, QEMU writes to
+ * its disks directly instead of through a storage daemon.
+ */
 @Tag("disks")
 class FastPathTest {
     private static final String VM = "fast";

@@ -11,7 +11,11 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Fence agents as they should be, and as they are. */
+/**
+ * Tests failover with working and faulty fence agents. A fence agent powers off an unresponsive
+ * server so that its VMs can safely start elsewhere. Without an agent, the cluster waits until the
+ * server's lease (its permission to run VMs) expires.
+ */
 @Tag("failover")
 class FenceAgentTest {
     private static final String VM = "fenced";
@@ -25,7 +29,7 @@ class FenceAgentTest {
             var originalServer = cluster.serverOf(VM);
             var epoch = cluster.epoch(VM);
             try (var history = VmHistoryChecker.start(lab, VM, guest, TestVm.Disk.SHARED)) {
-                // It lives, and runs the VM, when the agent comes.
+                // The server is still up and running the VM when the agent is invoked.
                 lab.cut(originalServer, Lab.Direction.BOTH);
                 cluster.awaitNewerEpoch(VM, epoch, guest);
 
@@ -61,8 +65,9 @@ class FenceAgentTest {
     }
 
     /**
-     * The one way to make Belay run a VM twice, for as long as the lease of the server that lives
-     * lasts. Nothing can be done about it, but afterwards everybody can see who was believed.
+     * If an agent falsely confirms a power-off, the VM runs twice until the original server's lease
+     * expires. Belay cannot prevent this, but the failover report shows which confirmation Belay
+     * trusted.
      */
     @Test
     void falsePowerOffConfirmationIsTrustedAndReported() {
@@ -79,7 +84,7 @@ class FenceAgentTest {
                     .anyMatch(step ->
                             step.contains("fencing of " + originalServer)
                                     && step.contains("powered the server off"));
-            // It was not: its own leash has stopped the other copy.
+            // The server is still powered on. Its watchdog pauses the old instance.
             assertThat(lab.processIds(originalServer)).isNotEmpty();
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->

@@ -9,7 +9,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The container fence agent and its power service, with pipes for the network and for Docker. */
+/**
+ * Tests how a failed node's container is powered off (fenced). The fence agent sends an
+ * authenticated request to the power service, which kills the container. A fake {@code socat}
+ * replaces both the network and Docker.
+ */
 class FenceContainerTest {
     private static final String SECRET = "fencing-secret-0123456789";
     private static final String TOKEN = "shared-token-0123456789";
@@ -88,7 +92,10 @@ class FenceContainerTest {
         assertThat(directory.resolve("killed")).doesNotExist();
     }
 
-    /** The final pipe waits for the service too, which outlives the agent. */
+    /**
+     * Runs a command and returns its output and exit code. Piping through {@code cat} also waits
+     * for the power service, which outlives the agent.
+     */
     private String run(String command) throws IOException {
         return Script.run(
                 "timeout",

@@ -9,7 +9,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** After all nodes restart, one founds the cluster. It may die before the others have joined. */
+/**
+ * After all nodes restart, one node (the founder) forms the cluster. This test crashes the founder
+ * before the other nodes have joined.
+ */
 @Tag("join")
 class FounderLossTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("founder");
@@ -18,7 +21,8 @@ class FounderLossTest {
     void remainingNodesFormNewClusterWhenFounderCrashes() throws IOException {
         var lab = LAB.lab();
         lab.nodes().forEach(lab::crashWithoutRestart);
-        // The journal works, but nobody can join the founder.
+        // Block only the cluster messaging port. Raft keeps working, but no node can join the
+        // founder.
         runNftOnAllNodes(
                 "add table inet founder; add chain inet founder c { type filter hook input priority 0; }; add rule inet founder c tcp dport 7355 drop");
         lab.nodes().forEach(lab::start);

@@ -17,14 +17,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What 0.3.0 stored: format 4, with incremental backups, snapshots and a TPM. */
+/**
+ * Tests the upgrade from release 0.3.0 (data format 4). The recorded data includes incremental
+ * backups, snapshots and a TPM.
+ */
 @Tag("update")
 @Tag("smoke")
 class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
     private static final Recording RECORDING = new Recording("0.3.0");
     private static final Instant RESTART_TIME = Instant.parse("2026-12-31T01:00:00Z");
 
-    // The cluster log has absolute paths below both directories.
+    // These two paths must not change, because the recorded cluster log refers to files under them.
     private static final Path LAB_HOME = Path.of("/var/tmp/belay-recording");
     private static final Path SHARED_DIRECTORY = Path.of("/var/tmp/belay-0.3.0");
 
@@ -60,7 +63,8 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
         awaitThat(() -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
         awaitThat(
                 () -> assertContainsJson(get("/api/v1/vms/web/backups"), RECORDING.json("backups-web.json")));
-        // In the recorded lab, alpha could also read bravo's disk.
+        // The recording also lists alpha, which could read bravo's disk at the time. In this test
+        // it cannot.
         var expectedBackups = RECORDING.json("backups-twin.json");
         ((ObjectNode) expectedBackups.path(0)).putArray("servers").add("bravo");
         awaitThat(() -> assertContainsJson(get("/api/v1/vms/twin/backups"), expectedBackups));

@@ -17,12 +17,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The file system in a backup of a busy Debian was frozen, and goes on afterwards. */
+/** Checks that a backup freezes the file system of a busy Debian guest, and thaws it afterward. */
 @Tag("backup")
 class FrozenBackupTest {
     private static final String VM = "frozen";
 
-    /** Where ext4 says what whoever mounts it has to know, and that its journal is not empty. */
+    /**
+     * The offset of {@code s_feature_incompat} in the ext4 superblock. A flag in this field shows
+     * whether the file system's journal needs recovery.
+     */
     private static final int INCOMPAT_FEATURES_OFFSET = 1024 + 96;
 
     private static final int NEEDS_RECOVERY_FLAG = 4;

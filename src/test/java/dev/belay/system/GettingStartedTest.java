@@ -14,7 +14,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A new user follows the manual, and pastes exactly what Belay prints. */
+/**
+ * Follows the manual as a new user would, and runs the commands that Belay suggests exactly as they
+ * are printed.
+ */
 @Tag("join")
 @Tag("smoke")
 class GettingStartedTest {
@@ -138,7 +141,10 @@ class GettingStartedTest {
         assertThat(GUEST.lineCount()).as("lines on the restored disk").isEqualTo(1);
     }
 
-    /** These machines cannot read each other's snapshots. */
+    /**
+     * Checks that reverting to a snapshot moves the VM to the server that stores the snapshot. The
+     * move is necessary because these machines cannot read each other's snapshots.
+     */
     private static void revertToSnapshot(BareMachines machines) throws IOException {
         awaitProtectedOn(machines, "alpha");
         machines.run("alpha", "belay vm snapshot web one --wait");

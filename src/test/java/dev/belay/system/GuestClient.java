@@ -9,12 +9,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 
 /**
- * The test guest, asked over the client network as its users would.
- *
- * @param timeoutMillis how long it may take to connect, and to answer
+ * Connects to the test guest over the client network, as the users of a VM would. The guest serves
+ * its data file on port 8, and its boot ID and control commands on port 9.
+ * @param timeoutMillis the connect and read timeout
  */
 record GuestClient(String address, int timeoutMillis) {
-    /** Longer than a busy machine lets an emulated guest stand still. */
+    /** Exceeds the longest stall of an emulated guest on a busy machine. */
     private static final int DEFAULT_TIMEOUT_MILLIS = 60_000;
 
     private static final int SHORT_TIMEOUT_MILLIS = 2000;
@@ -23,25 +23,27 @@ record GuestClient(String address, int timeoutMillis) {
         this(address, DEFAULT_TIMEOUT_MILLIS);
     }
 
-    /** For whoever asks again and again, also while nobody is there. */
+    /** Returns a client for polling a guest that may be down. */
     GuestClient withShortTimeout() {
         return new GuestClient(address, SHORT_TIMEOUT_MILLIS);
     }
 
-    /** Which boot this is; empty while nothing answers. */
+    /** Returns the ID of the current boot, or empty if the guest does not respond. */
     Optional<String> bootId() {
         return request(9, "").map(line -> line.split(" ")[0]);
     }
 
     /**
-     * Appends a line to the file on its disk, synced before it answers. Returns the line's number,
-     * if it was acknowledged.
+     * Appends a line to the guest's data file, which the guest syncs to disk before it replies.
+     * Returns the line number if the write was acknowledged.
      */
     Optional<Long> append(String line) {
         return request(8, line).map(Long::parseLong);
     }
 
-    /** How many lines its file has. */
+    /**
+     * Returns the number of lines in the guest's data file, or -1 if the guest does not respond.
+     */
     long lineCount() {
         return request(8, "?").map(line -> Long.parseLong(line.split(" ")[0])).orElse(-1L);
     }
@@ -50,7 +52,7 @@ record GuestClient(String address, int timeoutMillis) {
         return withShortTimeout().bootId().isPresent();
     }
 
-    /** Nothing comes back from a guest that panics. */
+    /** Triggers a kernel panic. The guest sends no reply. */
     void panic() {
         withShortTimeout().request(9, "!panic");
     }
@@ -65,8 +67,9 @@ record GuestClient(String address, int timeoutMillis) {
             if (port == 9 && !line.isEmpty()) {
                 in.readLine();
             }
-            // An empty line is sent, too. A checkpoint may cost the last packet of the handshake,
-            // and a guest with SYN cookies then learns of the connection only by its first data.
+            // Send the line even if it is empty. A lockstep checkpoint may drop the last packet of
+            // the TCP handshake. A guest that uses SYN cookies then accepts the connection only
+            // when data arrives.
             socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
             return Optional.ofNullable(in.readLine());
         } catch (IOException e) {
@@ -74,7 +77,9 @@ record GuestClient(String address, int timeoutMillis) {
         }
     }
 
-    /** Runs a command in a guest with {@code belay.shell=10}. */
+    /**
+     * Runs a shell command in the guest, which must have been booted with {@code belay.shell=10}.
+     */
     String shell(String command) throws IOException {
         try (var socket = new Socket(address, 10)) {
             socket.setSoTimeout((int) ClusterDriver.TIMEOUT.toMillis());

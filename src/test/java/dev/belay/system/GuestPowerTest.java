@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real guests that sleep and reboot. */
+/** Tests real guests that suspend themselves or reboot. */
 @Tag("guests")
 class GuestPowerTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("power");
@@ -25,15 +25,15 @@ class GuestPowerTest {
 
     @Test
     void wakesGuestThatSuspendsItself(@TempDir Path directory) throws IOException {
-        // Waking boots this program again, as it has no resume vector.
+        // This boot sector sets no ACPI resume vector, so it runs again from the start when the
+        // guest wakes up.
         var program =
                 HexFormat.of()
                         .parseHex(
-                                "b060e670e4713c5a740e" // Is the flag in CMOS set? Then go to awake.
-                                        + "b05ae671" // Set it.
-                                        + "ba0406b80024eff4ebfd" // Enter S3, and halt.
-                                        + "baf803b07eeeb00aeef4ebfd"); // awake: Print a tilde, and
-        // halt.
+                                "b060e670e4713c5a740e" // If a flag in CMOS is set, jump to "awake".
+                                        + "b05ae671" // Set the flag.
+                                        + "ba0406b80024eff4ebfd" // Suspend to RAM (ACPI S3), and halt.
+                                        + "baf803b07eeeb00aeef4ebfd"); // Label "awake": print a tilde, and halt.
         var image =
                 Files.write(
                         directory.resolve("sleeper.img"),

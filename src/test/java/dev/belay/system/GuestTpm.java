@@ -8,7 +8,10 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.UUID;
 
-/** Secrets that the test guest seals in its TPM. */
+/**
+ * Seals secrets in the test guest's TPM, and checks that they can still be read. Commands are hex
+ * strings in the TPM 2.0 wire format.
+ */
 record GuestTpm(GuestClient guest, List<String> secrets) {
     private static final HexFormat HEX = HexFormat.of();
     private static final String OWNER_HANDLE = "40000001";
@@ -21,7 +24,8 @@ record GuestTpm(GuestClient guest, List<String> secrets) {
         var secret = UUID.randomUUID().toString();
         var sensitiveData =
                 withLengthPrefix("0000" + withLengthPrefix(HEX.formatHex(secret.getBytes(StandardCharsets.US_ASCII))));
-        // A keyed hash with SHA-256, fixedTPM, fixedParent, userWithAuth and noDA.
+        // The object is a SHA-256 keyed hash with the attributes fixedTPM, fixedParent,
+        // userWithAuth and noDA.
         var template = withLengthPrefix("0008" + "000b" + "00000452" + "0000" + "0010" + "0000");
         var objectHandle =
                 sendWithSession("00000131" + OWNER_HANDLE + EMPTY_PASSWORD_AUTH + sensitiveData + template + "0000" + "00000000")

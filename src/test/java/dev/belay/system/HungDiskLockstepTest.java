@@ -9,9 +9,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * A server's disk neither works nor fails, as a dying one does, or one behind a controller that
- * hangs: whoever writes to it waits. A VM in lockstep writes to both servers' disks. The server has
- * no other disk, so its journal is on it, too.
+ * Makes all writes to one server's disk hang, as a failing drive or controller would. The test VM
+ * runs in lockstep on a primary and a secondary server, and writes to the disks of both. The hung
+ * disk also holds its server's Raft log.
  */
 @Tag("disks")
 class HungDiskLockstepTest {

@@ -13,14 +13,20 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** An image that one server was given is on the other one, too: a VM boots it there. */
+/**
+ * Checks that an image added on one server is replicated, so that a VM can also boot on the other
+ * server.
+ */
 @Tag("guests")
 class ImagesTest {
     private static final String IMAGES_PATH = "/api/v1/images";
     private static final String VM_PATH = "/api/v1/vms/imaged";
     private static final String BOOT_MESSAGE = "booted from the image";
 
-    /** Writes the text behind it to the serial port, and stands still. */
+    /**
+     * Boot code that prints a string to the serial port and halts. The string must directly follow
+     * the code.
+     */
     private static final String BOOT_CODE = "fc31c08ed8be167cbaf803ac84c07403eeebf8f4ebfd";
 
     @RegisterExtension static final LabExtension LAB = new LabExtension("images");

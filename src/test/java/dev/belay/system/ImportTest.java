@@ -16,7 +16,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The Debian server, exported in each format, is imported and survives a power cut in lockstep. */
+/**
+ * Exports a Debian VM in the formats of other hypervisors, and imports it into Belay. Each imported
+ * VM then runs in lockstep on two servers, and must survive the loss of one server.
+ */
 @Tag("guests")
 class ImportTest {
     @RegisterExtension
@@ -35,7 +38,8 @@ class ImportTest {
         EsxiSnapshot.writeBaseDescriptor(directory, baseDisk.length);
         EsxiSnapshot.VMFS_SPARSE.write(
                 directory, "base", baseDisk.length, EsxiSnapshot.randomChanges(random, baseDisk.length, 3000));
-        // More than 4096 grains use both parts of a grain's number.
+        // The seSparse format splits a grain (block) number into two bit fields. Changing more than
+        // 4096 blocks exercises both.
         var vmx =
                 EsxiSnapshot.SE_SPARSE.write(
                         directory,
@@ -75,7 +79,7 @@ class ImportTest {
         var lab = LAB.lab();
         var name = format.toLowerCase(Locale.ROOT).replace('_', '-');
         var vm = new DebianServer(lab, name, lab.reserveAddress(name));
-        // The exports are written by a test class of cluster-node.
+        // A test class in the cluster-node module writes the exported files.
         var exportOutput =
                 Script.run(
                         System.getProperty("java.home") + "/bin/java",

@@ -21,15 +21,18 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Debian's installer boots from its medium by UEFI, without virtio, and takes an answer. Its
- * pictures stay in {@code target}.
+ * Boots the Debian installer from its ISO with UEFI and without virtio, and answers a prompt.
+ * Screenshots are kept in {@code target}.
  */
 @Tag("guests")
 class InstallerTest {
     private static final String VM_PATH = "/api/v1/vms/new";
     private static final char ENTER = 0xff0d;
 
-    /** The installer marks the chosen answer with a red bar of more pixels than this. */
+    /**
+     * The installer highlights the selected option with a red bar, which covers more than this
+     * number of pixels.
+     */
     private static final int MIN_HIGHLIGHT_PIXELS = 1000;
 
     @RegisterExtension static final LabExtension LAB = new LabExtension("installer");
@@ -58,10 +61,9 @@ class InstallerTest {
     }
 
     /**
-     * Waits until the screen shows a question, and no longer changes.
-     *
-     * @param ignoredHash a question that does not count
-     * @return a sum of the picture
+     * Waits until the screen shows a prompt and no longer changes.
+     * @param ignoredHash the hash of an earlier prompt to ignore
+     * @return the hash of the screenshot
      */
     private static int awaitPrompt(String fileName, int ignoredHash) {
         var lastHash = new AtomicInteger();

@@ -10,8 +10,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Machines become a cluster by {@code belay init} and {@code belay join}; one dies and is replaced,
- * and one is removed. Who votes follows, and the one that votes alone stays.
+ * Forms a cluster with {@code belay init} and {@code belay join}, replaces a failed machine, and
+ * removes another machine. The set of Raft voters must reflect each change, and Belay must refuse
+ * to remove the last voter.
  */
 @Tag("join")
 class JoinTest {

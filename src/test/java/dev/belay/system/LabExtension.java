@@ -16,14 +16,14 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.TestWatcher;
 
 /**
- * A lab for one test class, of two servers and a witness unless it says otherwise, or the one that
- * several classes share; when a test fails, the last lines of its nodes' logs and of its guests'
- * consoles.
+ * Provides a test class with a lab, which is a cluster simulated on this machine. By default, the
+ * lab has two servers and a witness (a node that only votes). When a test fails, the extension
+ * prints the last lines of the node logs and guest consoles.
  */
 final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWatcher {
     private static final int LOG_TAIL_LINES = 60;
 
-    /** With this variable all that these tests do happens inside the encrypted tunnel. */
+    /** If this environment variable is set, all labs encrypt their cluster traffic. */
     private static final String ENCRYPTION_ENV_VAR = "BELAY_ENCRYPTED_LABS";
 
     private final String labName;
@@ -35,7 +35,8 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
     private @Nullable Lab lab;
 
     /**
-     * @param labName up to a dozen letters; unique among the classes
+     * Creates an extension with a dedicated lab.
+     * @param labName at most 12 letters, unique among the test classes
      */
     LabExtension(String labName) {
         this(labName, options -> options);
@@ -57,10 +58,12 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
     }
 
     /**
-     * A lab that all classes share which test neither a start nor a first state: nodes that have
-     * just started are slow, and keep the machine busy. It has two servers and a witness. Servers
-     * that are lost over and over are used over and over, without quarantine. Each class finds all
-     * of it well and without VMs; after one that failed the next has a new one.
+     * Returns an extension that shares its lab with other test classes. Use it unless the class
+     * tests startup or the initial state. Sharing saves time, because newly started nodes are slow
+     * and CPU-intensive.
+     *
+     * <p>Each class receives a healthy lab without VMs; after a test failure, the next class
+     * receives a new lab. Servers that fail repeatedly are quarantined for only one second.
      */
     static LabExtension shared() {
         var extension =
@@ -109,7 +112,8 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
                 lab.lastLogLines(node, LOG_TAIL_LINES).forEach(System.err::println);
             }
             printConsoles(lab);
-            // Now, as the next test may reboot a node, which empties its run directory.
+            // Save the logs now, because the next test may reboot a node, which empties its run
+            // directory.
             lab.saveLogs(context.getRequiredTestMethod().getName())
                     .ifPresent(logs -> System.err.println("--- all logs of the lab: " + logs));
         }
@@ -167,7 +171,10 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
         deleteSharedDisks(lab);
     }
 
-    /** They outlive their VMs, so a later VM of the same name would find an earlier one's data. */
+    /**
+     * Deletes the shared disks. They outlive their VMs, so a later VM of the same name would find
+     * stale data.
+     */
     private static void deleteSharedDisks(Lab lab) throws IOException {
         try (var disks = Files.list(Files.createDirectories(lab.sharedDirectory()))) {
             for (var disk : disks.toList()) {

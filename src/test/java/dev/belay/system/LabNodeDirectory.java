@@ -8,8 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * A folder of a lab's node as the node's processes see it. What is mounted there goes with them,
- * whatever becomes of the test.
+ * Runs scripts on a directory inside the mount namespace of a test cluster's node. Anything that
+ * the scripts mount disappears with the node's processes, even if the test fails.
  */
 final class LabNodeDirectory {
     private final Lab lab;
@@ -25,7 +25,11 @@ final class LabNodeDirectory {
         supervisorPid = Long.parseLong(pid.strip());
     }
 
-    /** Nothing writes meanwhile, and it takes less than a lease. */
+    /**
+     * Runs the script while the node process is down, so that nothing else writes to the directory.
+     * The script must be quick, because the node's lease (its permission to run VMs) is not renewed
+     * meanwhile.
+     */
     void runWithNodeStopped(String script) throws IOException, InterruptedException {
         lab.pause(node);
         lab.crash(node);
@@ -36,9 +40,7 @@ final class LabNodeDirectory {
         }
     }
 
-    /**
-     * @param script in which the folder is $0
-     */
+    /** Runs a Bash script in which {@code $0} is the directory. */
     void run(String script) throws IOException, InterruptedException {
         var process =
                 new ProcessBuilder(

@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The overview of 20 servers, of which two run, with 1,000 simulated VMs. It prints how long it
- * takes to appear.
+ * Loads the web console's overview page for a simulated cluster of 1,000 VMs and 20 servers, and
+ * prints the render time. Only two of the servers are running.
  */
 @Tag("console")
 class LargeOverviewTest {

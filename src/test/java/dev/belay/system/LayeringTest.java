@@ -15,16 +15,16 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
 
-/** Checks the package layers that docs/developer/architecture.md lists. */
+/** Enforces the package layering described in docs/developer/architecture.md. */
 class LayeringTest {
     private static JavaClasses classes(String root) {
         return ProductClasses.ALL.that(JavaClass.Predicates.resideInAPackage(root + ".."));
     }
 
     /**
-     * Checks that a package uses only packages of later layers.
-     *
-     * @param layers from top to bottom; each names packages below {@code root}, and "." is the root
+     * Checks that each package depends only on packages in lower layers.
+     * @param layers the layers from top to bottom. Each layer is a space-separated list of
+     * subpackages of {@code root}; "." stands for the root itself.
      */
     private static void assertLayers(String root, String... layers) {
         var depthByPackage = new HashMap<String, Integer>();
@@ -49,7 +49,7 @@ class LayeringTest {
         assertThat(violations).isEmpty();
     }
 
-    /** Returns the longest of the names that is the type's package or one above it. */
+    /** Returns the most specific of the listed packages that contains the type. */
     private static String listedPackageOf(String root, JavaClass type, Set<String> listedPackages) {
         var name = type.getPackageName() + ".";
         return name.equals(root + ".")
@@ -117,7 +117,6 @@ class LayeringTest {
                 .check(classes("dev.belay.cli"));
     }
 
-    /** words → life → fit → state */
     @Test
     void vmDecisionPackagesDependOnlyOnLowerLayers() {
         layeredArchitecture()
@@ -142,8 +141,9 @@ class LayeringTest {
     }
 
     /**
-     * Files that know each other, be it over others, can only be understood together. These five
-     * tell how a VM that runs comes to a second server and back; nothing may join them.
+     * Allows one existing cycle, whose five classes handle how a running VM gains and loses a
+     * second server. Other cycles are forbidden, because classes in a cycle cannot be understood
+     * separately.
      */
     @Test
     void vmDecisionsHaveNoNewDependencyCycles() {
@@ -153,7 +153,7 @@ class LayeringTest {
             type.getDirectDependenciesFromSelf().stream()
                     .map(dependency -> topLevelName(dependency.getTargetClass()))
                     .filter(target -> !target.equals(topLevelName(type)))
-                    // Those are made of a record while it is compiled.
+                    // Builders are generated from records at compile time.
                     .filter(target -> !target.endsWith("Builder"))
                     .forEach(targets::add);
         }

@@ -12,7 +12,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** VMs from {@code virt-install}, protected in Debian's libvirt. */
+/**
+ * Tests the adoption of VMs that were created with {@code virt-install}. Libvirt still launches an
+ * adopted VM, but Belay decides where and when it runs. Releasing the VM returns control to
+ * libvirt. A trial start checks in advance that a server can launch the VM.
+ */
 @Tag("libvirt")
 class LibvirtTest {
     static final String IMAGE_DIRECTORY = "/var/lib/libvirt/images";
@@ -44,7 +48,7 @@ class LibvirtTest {
         assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror")).contains("virsh shutdown web");
         vm.shutDownInLibvirt("alpha");
 
-        // The state's header then demands a newer libtpms.
+        // Patch the header of the TPM state so that it requires a newer libtpms.
         var tpmStateFile =
                 "/var/lib/libvirt/swtpm/%s/tpm2/tpm2-00.permall"
                         .formatted(vm.virsh("alpha", "domuuid"));

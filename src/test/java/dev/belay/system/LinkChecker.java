@@ -12,18 +12,16 @@ import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Links from one page of the manual to another one, to a heading or to a file. */
+/**
+ * Checks that the relative links in Belay's Markdown manual point to existing files and headings.
+ */
 final class LinkChecker {
     private static final Pattern LINK = Pattern.compile("]\\(([^)#:]*)(?:#([^)]*))?\\)");
     private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.*)$");
 
     private LinkChecker() {}
 
-    /**
-     * Fails where a link of the page leads nowhere, or out of the folder that its readers have.
-     *
-     * @param root all that they have
-     */
+    /** Fails if a link on the page is broken or leads outside {@code root}. */
     static void checkPage(Path page, Path root) throws IOException {
         for (var link : findMatches(LINK, page)) {
             var target =
@@ -35,7 +33,7 @@ final class LinkChecker {
         }
     }
 
-    /** Follows the links of all pages in a folder with the manual, and nothing else, in it. */
+    /** Checks every page in the directory. No link may lead outside it. */
     static void checkAllPages(Path manualDirectory) throws IOException {
         try (var files = Files.list(manualDirectory)) {
             var pages = files.filter(file -> file.toString().endsWith(".md")).toList();
@@ -50,7 +48,7 @@ final class LinkChecker {
         return pattern.matcher(Files.readString(page)).results().toList();
     }
 
-    /** Headings become anchors in the same way where people read these pages. */
+    /** Derives anchors from headings in the same way as Markdown renderers. */
     private static Set<String> anchors(Path page) throws IOException {
         return findMatches(HEADING, page).stream()
                 .map(heading -> heading.group(1).toLowerCase(Locale.ROOT))

@@ -18,9 +18,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * A server is there, but cannot be told from one that is not. One VM lives through all of it, and
- * its whole history is held against the one rule: never two active copies, no acknowledged write
- * lost.
+ * Injects network faults that make a running server indistinguishable from a failed server. All
+ * tests share one VM. That VM must never have two active instances or lose an acknowledged write.
  */
 @Tag("network")
 class LinkFaultTest {

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** {@code ./belay lint} finds mistakes in new files, and leaves the exempt ones alone. */
+/** Checks that {@code ./belay lint} finds mistakes in new files and skips exempt files. */
 @Tag("tools")
 class LintTest {
     private static final String CONSOLE_DIRECTORY = "cluster-node/src/main/resources/dev/belay/console";

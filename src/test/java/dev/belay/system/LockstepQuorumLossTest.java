@@ -20,17 +20,19 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Both servers of a pair lose the quorum, and not each other. The halves live by each other's word:
- * who holds a connection to the guest notices nothing, and nobody else starts it.
+ * Partitions the two servers of a lockstep VM from the Raft quorum, but not from each other. A
+ * lockstep VM runs as a pair of replicas, one on each server. A server normally needs a lease from
+ * the quorum to run VMs. The replicas can do without it as long as they confirm to each other that
+ * they are in sync. Clients must be unaffected, and the VM must not start elsewhere.
  */
 @Tag("lockstep")
 class LockstepQuorumLossTest {
-    /** Far more than any lease lasts, and than a server is given to answer. */
+    /** Much longer than both the lease and the failure detection timeout. */
     private static final Duration SHORT_PARTITION = Duration.ofSeconds(9);
 
     /**
-     * After that, TCP tries again only when a server that answers and does not join has long been
-     * given up.
+     * After a partition this long, TCP's retransmission backoff delays reconnection beyond the
+     * timeout for rejoining the cluster.
      */
     private static final Duration LONG_PARTITION = Duration.ofSeconds(27);
 
@@ -38,9 +40,9 @@ class LockstepQuorumLossTest {
     private static final List<String> WITNESSES = List.of("witness", "witness2");
 
     /**
-     * Of these four one server and both witnesses vote. Without a quorum there is nobody to say
-     * which of the two goes on when they do not hear each other for a moment, on a busy machine
-     * say.
+     * Three nodes vote: one server and two witnesses, which run no VMs. The heartbeat timeout
+     * between the replicas is increased, because a busy machine may delay heartbeats. After a
+     * timeout, neither replica could continue without a quorum.
      */
     @RegisterExtension
     static final LabExtension LAB =
@@ -67,8 +69,8 @@ class LockstepQuorumLossTest {
     }
 
     /**
-     * The journal stands still for everybody, and goes on; the two nodes have waited for that. If
-     * the witnesses, who start anew meanwhile, do not find them soon, these found another cluster.
+     * The Raft log stalls on all nodes, and the servers wait for it to resume. The witnesses
+     * restart meanwhile. They form a new cluster unless they soon find the servers.
      */
     @Test
     @Tag("smoke")
@@ -84,9 +86,9 @@ class LockstepQuorumLossTest {
     }
 
     /**
-     * The others have a quorum, could decide, and leave it alone. They have taken the two servers
-     * out of the cluster, whose nodes start anew when they hear that, both at once; the two copies
-     * wait for them.
+     * The witnesses have a quorum but must not restart the VM. They remove both servers from the
+     * cluster, so both node processes restart when the partition heals. The replicas keep running
+     * throughout.
      */
     @Test
     void pairKeepsRunningWhenOnlyWitnessesHaveQuorum() {
@@ -98,7 +100,6 @@ class LockstepQuorumLossTest {
         awaitRecoveryWithoutReboot();
     }
 
-    /** Both nodes have started anew. */
     private static void awaitNodeRestarts(List<Object> initialPids) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(
@@ -106,8 +107,9 @@ class LockstepQuorumLossTest {
     }
 
     /**
-     * Each of them runs something besides, for which one alone would be fenced. Both at once are
-     * more likely the network, and whoever looks is told so.
+     * Each server also runs a VM without lockstep. If only one server failed, it would be fenced
+     * (excluded) so that this VM could restart elsewhere. A simultaneous loss suggests a network
+     * fault, so fencing is suspended and the API explains why.
      */
     @Test
     void serversThatVanishTogetherAreNotFenced() {
@@ -139,18 +141,21 @@ class LockstepQuorumLossTest {
         SERVERS.forEach(server -> cluster.deleteVm("on-" + server));
     }
 
-    /** A server that was fenced begins another. */
+    /** Returns each server's incarnation, a counter that increases when the server is fenced. */
     private static List<String> incarnations() {
         return SERVERS.stream().map(server -> viewFromWitness(server).path("incarnation").asText()).toList();
     }
 
-    /** By those who have the quorum. */
+    /** Returns the server's state as seen from the side that has the quorum. */
     private static JsonNode viewFromWitness(String server) {
         return RawApi.call(LAB.lab().api(WITNESSES.getFirst()), "GET", "/api/v1/servers/" + server, "")
                 .body();
     }
 
-    /** One witness after the other: until its last wires are cut each server is heard. */
+    /**
+     * Cuts the links of one witness at a time, so that both servers become unreachable almost
+     * simultaneously.
+     */
     private static void cutServersFromWitnesses() {
         WITNESSES.forEach(witness ->
                 SERVERS.forEach(server -> LAB.lab().cut(server, witness, Lab.Direction.BOTH)));
@@ -179,7 +184,6 @@ class LockstepQuorumLossTest {
         lockstepVm.assertNoClientErrors();
     }
 
-    /** The nodes' on the two servers. */
     private static List<Object> serverPids() {
         return LAB.lab().status().nodes().stream()
                 .filter(node -> SERVERS.contains(node.name()))
@@ -187,7 +191,10 @@ class LockstepQuorumLossTest {
                 .toList();
     }
 
-    /** That lockstep is stored; each of them keeps it, as its node's process may end. */
+    /**
+     * Returns whether the replica's server has stored the cluster's confirmation of lockstep in a
+     * file. The file survives a restart of the node process.
+     */
     private static boolean hasRecordedLockstep(Lab.Qemu replica) {
         var directory =
                 LAB.lab().dataDirectory(replica.node()).resolveSibling("run").resolve("vm").resolve(LockstepVmDriver.VM);

@@ -18,8 +18,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * A VM on two servers. Whatever is lost, somebody who holds one TCP connection through all of it
- * gets every reply, once, and no acknowledged line is lost.
+ * Injects faults into a lockstep VM. Such a VM runs as two replicas, a primary and a secondary, on
+ * different servers. Whenever their output differs, a checkpoint copies the primary's state to the
+ * secondary. A third node, the witness, runs no VMs but votes in the Raft log (the journal).
+ *
+ * <p>A client that keeps one TCP connection open must receive every reply exactly once, and no
+ * acknowledged write may be lost.
  */
 @Tag("lockstep")
 class LockstepTest {
@@ -27,10 +31,16 @@ class LockstepTest {
 
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
-    /** More than a server that answers without joining is given until it counts as lost. */
+    /**
+     * Longer than the timeout for declaring a server failed when it is reachable but not a cluster
+     * member.
+     */
     private static final Duration LINK_OUTAGE = Duration.ofSeconds(20);
 
-    /** What lockstep does not compare, IPv6 say. */
+    /**
+     * A fragment of a packet filter rule. The rule blocks traffic, such as IPv6, that QEMU cannot
+     * compare between the replicas.
+     */
     private static final String UNCOMPARED_TRAFFIC_RULE = "ether type != ";
 
     private static ClusterDriver cluster;
@@ -54,7 +64,7 @@ class LockstepTest {
         lockstepVm.restoreHealth();
     }
 
-    /** All but one of them are the primary's: five failovers. */
+    /** Five of the six crashes hit the primary and cause a failover. */
     @Test
     void connectionSurvivesSixConsecutiveQemuCrashes() {
         for (int round = 1; round <= 6; round++) {
@@ -65,12 +75,12 @@ class LockstepTest {
         }
     }
 
-    /** Most deaths come in the middle of a checkpoint, as there is hardly anything else. */
+    /** Checkpoints are almost continuous here, so most crashes interrupt a checkpoint. */
     @Test
     void survivesQemuCrashesDuringFrequentCheckpoints() {
         var lines = lockstepVm.append();
         try (var writer = new ContinuousClient(lockstepVm.address(), 8);
-                // What port 9 replies differs between the copies, so each reply is a checkpoint.
+                // Replies on port 9 differ between the replicas, so each reply forces a checkpoint.
                 var divergentClient = new ContinuousClient(lockstepVm.address(), 9)) {
             for (int round = 1; round <= 3; round++) {
                 var repliesBefore = divergentClient.replyCount();
@@ -95,13 +105,13 @@ class LockstepTest {
         }
     }
 
-    /** Until lockstep is reached the second copy is worth nothing: the guest boots anew. */
+    /** The secondary cannot take over until the initial sync is complete, so the guest reboots. */
     @Test
     void restartsAndResyncsWhenQemuCrashesDuringSync() {
         disableLockstep();
         var lines = lockstepVm.append();
         var bootId = lockstepVm.guest().bootId().orElseThrow();
-        // The process is looked up now, as the raise may be over within a second.
+        // Look up the process now, because the sync may finish within a second.
         var qemu = ProcessHandle.of(lockstepVm.qemu(lockstepVm.primary()).pid()).orElseThrow();
         try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
             postVmAction("/protect?level=system");
@@ -134,7 +144,7 @@ class LockstepTest {
         assertThat(lockstepVm.append()).as("number of the next line").isEqualTo(lines + 1);
     }
 
-    /** Otherwise each checkpoint waits 40 ms for an acknowledgement of TCP. */
+    /** Without TCP_NODELAY, each checkpoint waits 40 ms for a delayed TCP acknowledgment. */
     @Test
     void allQemuConnectionsUseTcpNoDelay() {
         await().atMost(ClusterDriver.TIMEOUT)
@@ -155,7 +165,10 @@ class LockstepTest {
         lockstepVm.assertUninterruptedWithWrites(() -> lockstepVm.signal(primary, "STOP"), cluster.otherServer(primary));
     }
 
-    /** It loses the first one, too, and must not be chosen for being quicker to say so. */
+    /**
+     * The disk fault also breaks the connection between the replicas. The secondary must not take
+     * over, even if it is the first to report the broken connection.
+     */
     @Test
     void dropsSecondaryWhoseDiskFails() {
         for (var fault : List.of(ComponentFault.DISK_ERROR, ComponentFault.DISK_READ_ONLY)) {
@@ -167,7 +180,10 @@ class LockstepTest {
         }
     }
 
-    /** QEMU acknowledges what did not fit there: were that copy kept, a failover would lose it. */
+    /**
+     * QEMU acknowledges a write even if the secondary's disk is full. Belay must mark that disk as
+     * outdated, or a failover would lose the write.
+     */
     @Test
     void leavesLockstepWhenWriteFailsOnSecondaryDisk() {
         var primary = lockstepVm.primary();
@@ -183,7 +199,8 @@ class LockstepTest {
             lockstepVm.awaitLockstep();
             lines += writer.finish().size();
         }
-        // It goes on there, and what it only remembers does not count.
+        // Fail over and reboot, so that the lines are read from the former secondary's disk and not
+        // from the guest's cache.
         lockstepVm.assertUninterrupted(() -> lockstepVm.signal(primary, "KILL"), secondary);
         bootIntoLockstep();
         finishBootAndResync();
@@ -199,7 +216,7 @@ class LockstepTest {
         var winner = lockstepVm.qemu(secondary);
         try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
             lockstepVm.assertUninterruptedWithWrites(() -> cluster.lab().cut(primary, Lab.Direction.BOTH), secondary);
-            // Nobody can tell it: it stands still by itself.
+            // No command can reach the old primary, so its watchdog pauses it.
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(cluster.lab().runningQemus(VM)).containsExactly(winner));
@@ -211,7 +228,7 @@ class LockstepTest {
         }
     }
 
-    /** Both live, both hear the quorum and both ask to go on. */
+    /** Both replicas are running, can reach the quorum, and ask to continue alone. */
     @Test
     void onlyOneReplicaSurvivesWhenLinkBetweenServersIsCut() {
         awaitLeaderAmong(List.of("witness"));
@@ -231,7 +248,8 @@ class LockstepTest {
             var winner = lockstepVm.primary();
             replicas.stream().filter(replica -> !replica.node().equals(winner)).forEach(LockstepVmDriver::awaitKilled);
             assertThat(lockstepVm.qemu(winner)).isIn(replicas);
-            // Each is heard by the witness, so nobody is lost, however long it takes.
+            // The witness still reaches both servers, so neither is fenced, however long the outage
+            // lasts.
             await().during(LINK_OUTAGE)
                     .atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() -> assertThat(pidsAndIncarnations()).isEqualTo(initialNodeState));
@@ -242,7 +260,10 @@ class LockstepTest {
         cluster.lab().heal(primary);
     }
 
-    /** The process of each node, and the life of each server. */
+    /**
+     * Returns each node's process ID and incarnation, a counter that increases when the node
+     * reboots or is fenced.
+     */
     private static List<Object> pidsAndIncarnations() {
         return cluster.lab().status().nodes().stream()
                 .<Object>map(node ->
@@ -272,7 +293,7 @@ class LockstepTest {
         lockstepVm.assertUninterruptedWithWrites(lockstepVm::switchOver, cluster.otherServer(primary));
     }
 
-    /** Opened by hand, as it would be if both copies were told to go on. */
+    /** Opens the secondary's packet filter manually, to simulate both replicas continuing alone. */
     @Test
     void monitorDetectsSecondOpenPacketFilter() {
         var secondary = lockstepVm.secondary();
@@ -296,7 +317,6 @@ class LockstepTest {
         await().atMost(ClusterDriver.TIMEOUT).until(() -> LAB.lab().openTaps(secondary).isEmpty());
     }
 
-    /** The rules for what guests send there. */
     private static String packetFilterRules(String server) {
         return nft(server, "list ruleset");
     }
@@ -361,17 +381,18 @@ class LockstepTest {
     }
 
     /**
-     * Then the loss of either needs no election before the other one goes on. The witness is also
-     * what decides for the VM, until it dies.
+     * The witness is the preferred journal leader, because a server failure then requires no
+     * election. It is also the VM's coordinator (the node that hosts the VM's decision logic) until
+     * the test kills it.
      */
     @Test
     void lockstepSurvivesWitnessLossAndWitnessBecomesLeaderAgain() {
         var initialState = lockstepState();
-        // So that one of them leads first, and keeps that when the witness is back.
+        // Force one of the servers to become the leader.
         LAB.lab().kill("witness");
         try {
             awaitLeaderAmong(LAB.lab().servers());
-            // Somebody else decides for it by now, and knows it as it was.
+            // The new coordinator must report the same state for the VM.
             lockstepVm.assertUninterruptedWithWrites(
                     () ->
                             await().atMost(ClusterDriver.TIMEOUT)
@@ -387,7 +408,7 @@ class LockstepTest {
         lockstepVm.assertNoClientErrors();
     }
 
-    /** Who runs it, by which rights and in which processes, and how often it went elsewhere. */
+    /** Returns values that would change if either replica failed or restarted. */
     private static List<Object> lockstepState() {
         var vm = lockstepVm.vmJson();
         return List.of(
@@ -399,7 +420,10 @@ class LockstepTest {
                 lockstepVm.qemus());
     }
 
-    /** For long: one that handed over before rests first. */
+    /**
+     * Uses a long timeout, because a leader that recently transferred leadership waits before the
+     * next transfer.
+     */
     private static void awaitLeaderAmong(List<String> nodes) {
         await().atMost(ClusterDriver.TIMEOUT.multipliedBy(2))
                 .ignoreExceptions()
@@ -417,8 +441,9 @@ class LockstepTest {
     }
 
     /**
-     * Lets the guest end its boot on one server. In lockstep an emulated guest boots slower, for
-     * minutes on a busy machine, and its second copy may not survive that.
+     * Lets the guest finish booting on one server, and then restores lockstep. In lockstep, an
+     * emulated guest may take minutes to boot on a busy machine, and its secondary may fail
+     * meanwhile.
      */
     private static void finishBootAndResync() {
         disableLockstep();

@@ -11,8 +11,8 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * A VM in lockstep, with a disk, and somebody who holds one TCP connection to it through whatever
- * happens.
+ * Controls a lockstep VM, which runs on a primary and a secondary server at once. The driver keeps
+ * one TCP connection to the guest open, to verify that the connection survives every fault.
  */
 final class LockstepVmDriver implements AutoCloseable {
     static final String VM = "twin";
@@ -40,7 +40,10 @@ final class LockstepVmDriver implements AutoCloseable {
         return new LockstepVmDriver(new ClusterDriver(lab), vm.address());
     }
 
-    /** Until its first reply, a connection may hang at a failover: see docs/levels.md. */
+    /**
+     * Connects and waits for replies. A failover before the first reply could make the connection
+     * hang (docs/levels.md).
+     */
     static SteadyClient connectClient(String address) {
         var client = new SteadyClient(address);
         assertNoClientErrors(client.awaitSettledStats());
@@ -55,7 +58,6 @@ final class LockstepVmDriver implements AutoCloseable {
         return guest;
     }
 
-    /** As the API shows it. */
     JsonNode vmJson() {
         return cluster.vm(VM);
     }
@@ -78,8 +80,8 @@ final class LockstepVmDriver implements AutoCloseable {
     }
 
     /**
-     * Mends whatever a test did to the lab, and left when it failed. A lowered level or a broken
-     * connection is mended first and reported then, so that later tests do not fail with it.
+     * Removes all injected faults. If the test lowered the protection level or broke the
+     * connection, this method fails, but first repairs both so that later tests are not affected.
      */
     void restoreHealth() {
         var lab = cluster.lab();
@@ -104,9 +106,9 @@ final class LockstepVmDriver implements AutoCloseable {
     }
 
     /**
-     * The client gets every reply, and no acknowledged line is lost.
-     *
-     * @param expectedServer where it must run afterwards; empty: anywhere
+     * Asserts that no reply and no acknowledged write is lost during the disruption.
+     * @param expectedServer the server that must run the VM afterward, or an empty string for any
+     * server
      */
     void assertUninterruptedWithWrites(Runnable disruption, String expectedServer) {
         long lastLine = append();
@@ -114,7 +116,7 @@ final class LockstepVmDriver implements AutoCloseable {
         assertThat(append()).as("number of the next line").isEqualTo(lastLine + 1);
     }
 
-    /** The client gets every reply. */
+    /** Asserts that the client receives every reply during the disruption. */
     void assertUninterrupted(Runnable disruption, String expectedServer) {
         var initialStats = client.stats();
         disruption.run();
@@ -131,12 +133,12 @@ final class LockstepVmDriver implements AutoCloseable {
         assertNoClientErrors();
     }
 
-    /** Also where nobody can say how it is. */
+    /** Waits for more replies. This method works even while the API is unavailable. */
     void awaitReplies() {
         var initialStats = client.stats();
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> {
-                    // No reply comes any more once its connection is gone.
+                    // Fail fast, because no replies arrive once the connection is broken.
                     assertNoClientErrors();
                     return client.stats().replies() > initialStats.replies() + 20;
                 });
@@ -150,24 +152,22 @@ final class LockstepVmDriver implements AutoCloseable {
         assertThat(stats).as("client statistics of %s", VM).matches(SteadyClient.Stats::isErrorFree);
     }
 
-    /** After what ends every connection. */
     void reconnect() {
         client.close();
         client = connectClient(address);
     }
 
-    /** The number of a line that is on its disk from now on. */
+    /** Durably appends a line to the guest's disk, and returns the line number. */
     long append() {
         return guest.append("line").orElseThrow();
     }
 
-    /** As an operator asks for it. */
     void switchOver() {
         var response = RawApi.call(cluster.lab(), "POST", "/api/v1/vms/" + VM + "/switchover", "");
         assertThat(response.status()).isEqualTo(202);
     }
 
-    /** The process table's word. */
+    /** Returns the VM's QEMUs according to the process table. */
     List<Lab.Qemu> qemus() {
         return cluster.lab().qemus(VM);
     }
@@ -192,7 +192,6 @@ final class LockstepVmDriver implements AutoCloseable {
         }
     }
 
-    /** Of two that lost each other, the one that is not to go on. */
     static void awaitKilled(Lab.Qemu qemu) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->

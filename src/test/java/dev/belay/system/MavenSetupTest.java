@@ -8,7 +8,10 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests how maven.sh handles a bad download. A script stands in for the installed Maven. */
+/**
+ * Tests how {@code maven.sh} handles a failed or corrupt download of Maven. A fake script replaces
+ * the installed Maven, which performs the download.
+ */
 class MavenSetupTest {
     @TempDir Path bin;
     @TempDir Path cache;

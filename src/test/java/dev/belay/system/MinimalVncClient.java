@@ -11,7 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
-/** As much of a VNC viewer as it takes to press a key: RFC 6143 over a WebSocket. */
+/** Implements just enough of VNC (RFC 6143) over a WebSocket to press a key. */
 final class MinimalVncClient implements AutoCloseable {
     private static final int KEY_EVENT = 4;
 
@@ -28,9 +28,9 @@ final class MinimalVncClient implements AutoCloseable {
         send(version);
         int securityTypeCount = in.read();
         in.readNBytes(securityTypeCount);
-        send(new byte[] {1}); // no password
+        send(new byte[] {1}); // security type: none
         in.readNBytes(4);
-        send(new byte[] {1}); // others may look, too
+        send(new byte[] {1}); // shared session
         var serverInit = ByteBuffer.wrap(in.readNBytes(24));
         screenWidth = serverInit.getShort(0);
         in.readNBytes(serverInit.getInt(20));
@@ -56,7 +56,6 @@ final class MinimalVncClient implements AutoCloseable {
         }
     }
 
-    /** Of the guest's screen. */
     int screenWidth() {
         return screenWidth;
     }

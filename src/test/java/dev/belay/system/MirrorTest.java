@@ -13,8 +13,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * A VM at level RESTART whose disk has a copy on the other server, without any shared storage.
- * Whatever is lost, no acknowledged line is, and the loss of the copy is not noticed.
+ * Injects faults into a VM whose disk is mirrored to a second server. The VM has protection level
+ * RESTART, so it reboots on the mirror server if its own server fails. No acknowledged write may be
+ * lost, and losing the mirror must not affect clients.
  */
 @Tag("disks")
 class MirrorTest {
@@ -44,7 +45,6 @@ class MirrorTest {
         mirroredVm.awaitMirrored();
     }
 
-    /** Then it is filled anew, and as good as before. */
     @Test
     @Tag("smoke")
     void survivesMirrorLossAndFailsOverToResyncedMirror() {
@@ -56,7 +56,6 @@ class MirrorTest {
         mirroredVm.assertFailsOver(() -> cluster.lab().kill(cluster.serverOf(VM)));
     }
 
-    /** Its disks get there, too; then it has a new copy of them. */
     @Test
     @Tag("smoke")
     void maintenanceMigratesVmWithoutInterruption() {
@@ -145,7 +144,10 @@ class MirrorTest {
                 .until(() -> cluster.vm(VM).path("state").asText().equals("Stopped"));
     }
 
-    /** Made anew from its image, it would be copied over the good one. */
+    /**
+     * Belay must not recreate the lost disk from its image, because mirroring would then overwrite
+     * the intact copy.
+     */
     @Test
     void startsFromOtherCopyWhenStoppedVmLosesOneDiskCopy() throws IOException {
         var lines = guest.append("kept").orElseThrow();
@@ -156,7 +158,8 @@ class MirrorTest {
         mirroredVm.postAction("/start");
         cluster.awaitReachable(guest);
         assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(firstServer));
-        // Both have as much room, so the one without it is asked first.
+        // Verify that Belay first tried the server that lost the disk. The servers have equal free
+        // capacity, so the first server in the list is preferred.
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(cluster.lab().log(firstServer))
@@ -171,7 +174,8 @@ class MirrorTest {
         var server = cluster.serverOf(VM);
         stopVm();
         cluster.lab().kill(server);
-        // One that might have been told to start it has to be waited for.
+        // Wait until the cluster has fenced (excluded) the failed server. Otherwise the start
+        // command could go to that server, and the VM would have to wait for it to return.
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->

@@ -5,7 +5,10 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.lab.TestVm;
 
-/** A VM of whose disk the other server keeps a copy, and what its clients notice. */
+/**
+ * Controls a VM whose disk is mirrored to a second server. The assertions run a disruption, such as
+ * a power cut or a migration, and check how it affects the VM's clients.
+ */
 record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
     static MirroredVmDriver create(ClusterDriver cluster, String name) {
         var vm = new MirroredVmDriver(cluster, name, cluster.createVm(name, TestVm.Disk.MIRRORED));
@@ -28,14 +31,17 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
         cluster.awaitSingleQemu(name);
     }
 
-    /** Somebody who writes line after line, and has begun. */
+    /** Starts a client that appends lines continuously, and waits for its first replies. */
     private ContinuousClient startWriter() {
         var writer = new ContinuousClient(guest.address(), 8);
         writer.awaitMoreReplies(20);
         return writer;
     }
 
-    /** While somebody writes line after line. */
+    /**
+     * Asserts that the disruption restarts the VM on its mirror server, and that no acknowledged
+     * write is lost.
+     */
     void assertFailsOver(Runnable disruption) {
         var initialState = cluster.vm(name);
         assertKeepsWrites(() -> {
@@ -46,7 +52,10 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
         cluster.assertSingleQemu(name);
     }
 
-    /** While somebody writes line after line, until the guest ends; after this it runs again. */
+    /**
+     * Runs the disruption while a client appends lines, and asserts that no acknowledged line is
+     * lost. The disruption must terminate the guest, and return only when the guest runs again.
+     */
     void assertKeepsWrites(Runnable disruption) {
         var initialLines = guest.lineCount();
         int acknowledgedLines;
@@ -54,11 +63,11 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
             disruption.run();
             acknowledgedLines = writer.replyCount();
         }
-        // The last one may have been written and not acknowledged.
+        // The last line may have been written but not acknowledged.
         assertThat(guest.lineCount()).isBetween(initialLines + acknowledgedLines, initialLines + acknowledgedLines + 1);
     }
 
-    /** On one connection, and the guest does not boot anew. */
+    /** Asserts that the disruption neither breaks a client's connection nor reboots the guest. */
     void assertUninterrupted(Runnable disruption) {
         var bootId = guest.bootId();
         var initialLines = guest.lineCount();
@@ -76,7 +85,9 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
         postAction("/protect?level=" + level);
     }
 
-    /** Asking again changes nothing; after a fault a reply may be lost, and the outcome unknown. */
+    /**
+     * Retries an idempotent action until it succeeds, because a reply may be lost after a fault.
+     */
     void postAction(String actionPath) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() ->

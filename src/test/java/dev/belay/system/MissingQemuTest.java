@@ -12,7 +12,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Servers whose QEMU is not where their configuration says, or not as good as the others'. */
+/**
+ * Tests servers whose QEMU is missing from the configured path, or incompatible with the QEMU of
+ * other servers.
+ */
 @Tag("guests")
 class MissingQemuTest {
     @RegisterExtension
@@ -56,7 +59,10 @@ class MissingQemuTest {
         }
     }
 
-    /** The other server has at least a copy of its disks: for that any QEMU will do. */
+    /**
+     * Lockstep (running the VM on both servers) is unavailable, but disk mirroring works with any
+     * QEMU.
+     */
     @Test
     void skipsLockstepWithExplanationWhenQemuSelfTestFails() throws IOException {
         var rejectIncoming = "case \" $* \" in *' -incoming '*) echo incoming migration failed >&2; exit 1 ;; esac";
@@ -82,7 +88,7 @@ class MissingQemuTest {
         }
     }
 
-    /** Another version of QEMU may not understand what the first one sends of a guest that runs. */
+    /** The VM cannot migrate because the servers report different QEMU versions. */
     @Test
     void maintenanceRestartsUnmigratableVmOnlyOnRequest() throws IOException {
         var reportNewerVersion =
@@ -130,7 +136,10 @@ class MissingQemuTest {
         }
     }
 
-    /** For what it is to be, too: a server that is busy has not yet told what it lacks. */
+    /**
+     * Retries until the VM is rejected for the expected reasons, because a busy server may not have
+     * reported its missing prerequisites yet.
+     */
     private RawApi.Response awaitRejected(String spec, String... expectedReasons) {
         return await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
@@ -150,7 +159,7 @@ class MissingQemuTest {
                                 .contains(expectedText));
     }
 
-    /** The real one, but for what comes first. */
+    /** Writes a script that runs {@code prelude} and then the real QEMU. */
     private String writeQemuWrapper(String name, String prelude) throws IOException {
         var file = Files.createDirectories(cluster.lab().sharedDirectory()).resolve(name);
         Files.writeString(
@@ -165,7 +174,10 @@ class MissingQemuTest {
         void close() throws IOException;
     }
 
-    /** A new process of that node, which has this QEMU until it is closed. */
+    /**
+     * Restarts the node with the given QEMU. Closing the result restores the original
+     * configuration.
+     */
     private ConfigOverride overrideQemu(String node, String qemu) throws IOException {
         var config = cluster.lab().config(node);
         var originalConfig = Files.readString(config);

@@ -6,7 +6,7 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import dev.belay.http.Resource;
 import org.junit.jupiter.api.Test;
 
-/** Dependencies point one way: between modules, and away from QEMU. */
+/** Checks the direction of dependencies between modules, and restricts which packages use QEMU. */
 class ModuleBoundariesTest {
     private static final JavaClasses CLASSES = ProductClasses.ALL;
 
@@ -100,11 +100,12 @@ class ModuleBoundariesTest {
                         "dev.belay.qemu..",
                         "dev.belay.node..",
                         "dev.belay.config",
-                        // These convert disks with qemu-img, and take VMs from libvirt.
+                        // The two "foreign" packages convert disks with qemu-img and adopt VMs from
+                        // libvirt.
                         "dev.belay.foreign.disk",
                         "dev.belay.foreign.libvirt",
                         "dev.belay.doctor..")
-                // The benchmarks' baseline is QEMU without Belay.
+                // These benchmarks run QEMU without Belay, as a baseline.
                 .and()
                 .haveNameNotMatching("dev.belay.bench.(BareColo|DiskGraphs)")
                 .should()

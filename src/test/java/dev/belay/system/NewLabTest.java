@@ -7,7 +7,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The features of a lab do not depend on how soon its first VM is created. */
+/**
+ * Checks that a new lab (a local test cluster) starts at the newest cluster version. The version
+ * determines which features are enabled, so a delayed upgrade would make tests depend on timing.
+ */
 @Tag("tools")
 class NewLabTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("fresh");

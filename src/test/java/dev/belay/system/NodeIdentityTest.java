@@ -20,10 +20,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** One cluster, and each name in it once. */
+/**
+ * Checks that restarts, duplicate node names, and lost or full data directories never split the
+ * cluster or disturb its VMs. Voters are the nodes that replicate the journal, the cluster's Raft
+ * log. The cluster's generation number increases whenever a new cluster is formed.
+ */
 @Tag("join")
 class NodeIdentityTest {
-    /** Servers that are lost again and again are to be used again, without quarantine. */
+    /** The short cool-down keeps servers that fail repeatedly out of quarantine. */
     @RegisterExtension
     static final LabExtension LAB =
             new LabExtension(
@@ -53,14 +57,18 @@ class NodeIdentityTest {
         }
     }
 
-    /** It is in everybody's list first, and so the one that could think of founding a cluster. */
+    /**
+     * The first node in the configured list is the node most likely to form a new cluster by
+     * mistake.
+     */
     @Test
     void restartOfFirstListedNodeFormsNoSecondCluster() {
         var firstNode = cluster.lab().nodes().getFirst();
         for (int crash = 1; crash <= 2; crash++) {
             cluster.lab().crash(firstNode);
             int expectedStarts = 1 + crash;
-            // It is ready a moment before it has told the journal that it joined, and says so.
+            // Poll the log, because the node reports ready shortly before it logs that it has
+            // joined.
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(cluster.lab().lastLogLines(firstNode, 10_000))
@@ -138,7 +146,7 @@ class NodeIdentityTest {
         assertUndisturbed("kept", initialQemus);
 
         lab.post("/api/v1/servers/" + server + "/readmit");
-        // Who said that it does not start again may not have ended yet.
+        // The supervisor that logged "not restarting" may not have exited yet.
         await().atMost(ClusterDriver.TIMEOUT).until(() -> lab.start(server));
         lab.awaitReady(server, ClusterDriver.TIMEOUT);
         await("server votes again")
@@ -190,7 +198,11 @@ class NodeIdentityTest {
         List.of("db", "meanwhile").forEach(cluster::deleteVm);
     }
 
-    /** It would renew, before it can tell the journal, what others wait too shortly for. */
+    /**
+     * A lease is a server's time-limited permission to run VMs. Before a failover, the other nodes
+     * wait for the lease duration stored in the journal. A server with a longer lease could still
+     * be running its VMs after that wait.
+     */
     @Test
     void serverRefusesToStartWithChangedLeaseSettings() throws Exception {
         var server = cluster.lab().servers().getLast();
@@ -211,21 +223,24 @@ class NodeIdentityTest {
         }
     }
 
-    /** A VM; its QEMU process, wherever it is. */
+    /** Starts a VM, and returns its QEMU processes. */
     private List<Lab.Qemu> startVm(String vm) {
         cluster.lab().createVm(TestVm.of(vm).withoutGuest());
         cluster.awaitRunning(vm);
         return cluster.lab().qemus(vm);
     }
 
-    /** The same process, and no other. */
+    /** Asserts that the VM still runs in the same single process. */
     private void assertUndisturbed(String vm, List<Lab.Qemu> initialQemus) {
         assertThat(initialQemus).hasSize(1);
         assertThat(cluster.lab().qemus(vm)).isEqualTo(initialQemus);
         assertThat(cluster.epoch(vm)).isEqualTo(1);
     }
 
-    /** The others have a quorum: they store a VM that runs nowhere. */
+    /**
+     * Creates a stopped VM through the other server, which shows that the remaining nodes have a
+     * quorum.
+     */
     private void createStoppedVm(String vm, String failedServer) {
         var api = cluster.lab().api(cluster.otherServer(failedServer));
         await().atMost(ClusterDriver.TIMEOUT)
@@ -240,7 +255,10 @@ class NodeIdentityTest {
                                 == 201);
     }
 
-    /** What the log and the store have reserved on the disk takes some writes yet. */
+    /**
+     * Creates VMs until the server logs the message. The journal preallocates space, so the first
+     * writes to a full disk still succeed.
+     */
     private List<String> createLargeVmsUntilLogged(String failedServer, String message) {
         var disks =
                 IntStream.range(0, 16)
@@ -258,7 +276,7 @@ class NodeIdentityTest {
                             "{\"name\": \"%s\", \"memoryMiB\": 64, \"disks\": [%s]}"
                                     .formatted(name, disks);
                     var api = cluster.lab().api(cluster.otherServer(failedServer));
-                    // An answer may be lost, and the VM be there.
+                    // 409 means that an earlier attempt created the VM but its response was lost.
                     assertThat(RawApi.call(api, "POST", "/api/v1/vms?start=false", spec).status())
                             .isIn(201, 409);
                     vmNames.add(name);
@@ -294,7 +312,10 @@ class NodeIdentityTest {
                 .anyMatch(line -> line.contains(message));
     }
 
-    /** What it prints until it has ended, which it must not do with success. */
+    /**
+     * Starts a second node with the same name, asserts that it exits with an error, and returns its
+     * output.
+     */
     private String startDuplicateExpectingFailure(String name, String machine, String config)
             throws IOException, InterruptedException {
         var process = startNode(machine, config);
@@ -325,7 +346,10 @@ class NodeIdentityTest {
         return directory.resolve("node.log");
     }
 
-    /** The servers' names are mixed up: the new one has the old one's. */
+    /**
+     * Returns the configuration for a non-voting node that reuses the server's name. The
+     * configuration lists the real server as "charlie".
+     */
     private String nonVoterConfig(AlternateAddress alternateAddress, String server) throws IOException {
         var config = configWithSeparateDirectories(server);
         var originalEntry =

@@ -8,7 +8,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Belay's block graph on libvirt 9.0 and QEMU 7.2. */
+/**
+ * Checks that Belay's disk mirroring works on the oldest supported versions: libvirt 9.0 and QEMU
+ * 7.2.
+ */
 @Tag("libvirt")
 class OldestLibvirtTest {
     @RegisterExtension

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Long operations that meet, with a real guest. A gate in front of qemu-img makes copies long. */
+/**
+ * Tests overlapping long-running operations on a real guest. A wrapper around qemu-img blocks disk
+ * copying while a marker file exists.
+ */
 @Tag("backup")
 class OverlappingOperationsTest {
     private static final Path BLOCK_MARKER = Path.of("target/overlap/blocked").toAbsolutePath();
@@ -87,7 +90,8 @@ class OverlappingOperationsTest {
         finishSnapshot();
         awaitVmState("Stopped");
 
-        // A stop cancels the copy that a start is waiting for.
+        // After a revert, starting the VM first copies the snapshot's disk. Stopping the VM must
+        // cancel that copy.
         runBelay("vm revert web four --yes");
         Files.createFile(BLOCK_MARKER);
         lab.post("/api/v1/vms/web/start");

@@ -11,7 +11,10 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The package, on a plain Debian that has no checkout, no compiler and no network. */
+/**
+ * Tests Belay's Debian package in a minimal root file system that has no source checkout, compiler
+ * or network.
+ */
 @Tag("packaging")
 class PackageTest {
     private static final Path WORK_DIRECTORY = Path.of("target/package-test").toAbsolutePath();
@@ -21,9 +24,9 @@ class PackageTest {
     @BeforeAll
     static void buildPackageAndRootFileSystem() throws IOException {
         Script.assumeRelocatableJdk();
-        removeWorkDirectory(); // what a killed run has left
+        removeWorkDirectory(); // A killed run may have left files.
         var packages = WORK_DIRECTORY.resolve("packages");
-        // Packed less, and sooner.
+        // A low compression level makes packaging faster.
         Script.run(
                 "env",
                 "BELAY_PACKAGE_LEVEL=1",
@@ -51,7 +54,7 @@ class PackageTest {
         Script.run("rm", "-rf", "--one-file-system", WORK_DIRECTORY.toString());
     }
 
-    /** What somebody who has just found Belay sees first, and what the README says. */
+    /** The README recommends the demo as a new user's first step. */
     @Test
     void demoRunsWithOnlyPackageInstalled() throws IOException {
         var output = runInCleanRoot("belay demo");
@@ -64,7 +67,7 @@ class PackageTest {
                 .contains("Removed the lab");
     }
 
-    /** Without it a node that died takes much longer to be back. */
+    /** Without the ahead-of-time (AOT) caches, a crashed node takes much longer to restart. */
     @Test
     void packagedJvmUsesAotCaches() throws IOException {
         var output =
@@ -80,7 +83,10 @@ class PackageTest {
                 .hasSize(2);
     }
 
-    /** What the installation guide says, with the unit's own commands, as no systemd runs here. */
+    /**
+     * Follows the installation guide. The test runs the unit file's commands directly, because
+     * systemd is not available.
+     */
     @Test
     void quickStartWorksAndUninstallIsRefusedWhileVmRuns() throws IOException {
         runInCleanRoot(
@@ -115,7 +121,7 @@ class PackageTest {
                 """);
     }
 
-    /** From the last release, and back. A stand-in plays systemd. */
+    /** Updates from the last release and rolls back, with a fake systemctl. */
     @Test
     void vmKeepsRunningWhileNodeIsUpdated() throws IOException {
         var output =
@@ -188,7 +194,10 @@ class PackageTest {
                         "@novnc/novnc");
     }
 
-    /** Hints name pages of the manual, and these name the reference of all settings. */
+    /**
+     * Error messages refer users to the manual, so the files that it links to must be installed
+     * too.
+     */
     @Test
     void installedManualIncludesAllLinkTargets() throws IOException {
         runInCleanRoot("test -r /usr/share/doc/belay/belay-defaults.conf");
@@ -196,7 +205,7 @@ class PackageTest {
         LinkChecker.checkAllPages(ROOT.resolve("usr/lib/belay/docs"));
     }
 
-    /** In the clean root, with the package installed. */
+    /** Installs the package in the clean root file system, and runs the script there. */
     private static String runInCleanRoot(String script) throws IOException {
         return Script.run(
                 SCRIPT, "run", ROOT.toString(), "dpkg --install /root/belay_*.deb\n" + script);

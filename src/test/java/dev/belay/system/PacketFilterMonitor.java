@@ -7,9 +7,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Looks, until it is closed, whether of the servers that run a QEMU of a VM more than one has an
- * open gate. Two copies in lockstep are one boot of the guest and answer alike, so this is the only
- * way to see that both are heard.
+ * Checks in the background that only one server's packet filter at a time lets a VM's packets
+ * through. Clients cannot detect a violation for a lockstep VM, because its two instances share a
+ * boot ID and send identical replies.
  */
 final class PacketFilterMonitor implements AutoCloseable {
     private static final long POLL_INTERVAL_MILLIS = 100;
@@ -43,7 +43,7 @@ final class PacketFilterMonitor implements AutoCloseable {
         if (serversRunningVm.size() < 2) {
             return;
         }
-        // Not one state of the world: so each is asked again after the last.
+        // The queries are not an atomic snapshot, so a second pass confirms a violation.
         var forwardingServers = serversRunningVm.stream().filter(this::isForwarding).toList();
         var isViolation = forwardingServers.size() > 1 && forwardingServers.stream().allMatch(this::isForwarding);
         synchronized (this) {
@@ -58,7 +58,7 @@ final class PacketFilterMonitor implements AutoCloseable {
         return !lab.openTaps(server).isEmpty();
     }
 
-    /** How often two copies were there to look at. */
+    /** Returns the number of polls that found at least two running QEMUs. */
     synchronized long sampleCount() {
         return sampleCount;
     }

@@ -13,10 +13,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * A process on a server dies: the node's JVM, QEMU, or the guest's kernel inside of it.
+ * Crashes the node's JVM, QEMU, or the guest kernel.
  *
- * <p>A lease that also covers the start of a JVM on a machine that is busy with something else: how
- * fast that start is, and that the default lease covers it, is for the benchmark to say.
+ * <p>A server pauses its VMs unless its node process renews a lease in time. This test lengthens
+ * the lease so that it outlasts a JVM restart on a busy machine. The benchmarks verify that the
+ * default lease is normally long enough.
  */
 @Tag("failover")
 class ProcessLossTest {
@@ -48,19 +49,20 @@ class ProcessLossTest {
                                                 && line.contains("running")));
         cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
 
-        // Load on a server must not look like its death.
+        // The node has a higher priority than QEMU, so that high load is not mistaken for a
+        // failure.
         assertThat(autogroupNice(cluster.nodePid(server))).isEqualTo(-15);
         assertThat(autogroupNice(initialQemus.getFirst().pid())).isZero();
         assertThat(guest.bootId()).as("boot ID of the guest").isEqualTo(bootId);
         assertThat(cluster.lab().qemus("web")).isEqualTo(initialQemus);
         assertThat(cluster.epoch("web")).isEqualTo(epoch);
-        // Adopted means watched: its death is noticed again.
+        // The node monitors the reattached QEMU, and detects its exit.
         ProcessHandle.of(initialQemus.getFirst().pid()).orElseThrow().destroyForcibly();
         cluster.awaitNewerEpoch("web", epoch, guest);
         cluster.deleteVm("web");
     }
 
-    /** Writing to such memory waits for the file's disk, and may stop a whole JVM for as long. */
+    /** A write to a memory-mapped file can block on the disk and stall the whole JVM. */
     @Test
     void noNodeHasWritableSharedFileMapping() throws IOException {
         for (var node : cluster.lab().status().nodes()) {
@@ -71,7 +73,10 @@ class ProcessLossTest {
         }
     }
 
-    /** Nice value of the process's session, by which the kernel shares the processor first. */
+    /**
+     * Returns the nice value of the process's session, which takes precedence over per-process
+     * priorities.
+     */
     private static int autogroupNice(long pid) throws IOException {
         var group = Files.readString(Path.of("/proc/" + pid + "/autogroup")).strip();
         return Integer.parseInt(group.substring(group.lastIndexOf(' ') + 1));
@@ -99,7 +104,8 @@ class ProcessLossTest {
     }
 
     /**
-     * Its lease lasts for many seconds more, in which it would say that it has the VM's address.
+     * The primary of a lockstep VM is replaced by the secondary. Unless its network output is
+     * blocked, the old primary keeps answering ARP requests until its lease expires.
      */
     @Test
     void blocksPrimaryOutputWhenNodeProcessExits() {
@@ -126,8 +132,8 @@ class ProcessLossTest {
         cluster.awaitNewerEpoch("orphan", epoch, guest);
 
         cluster.assertFailedOverAfterRefusedConnections("orphan", guest, server);
-        // Whether its leash or the patience with its node ended first: the report says what was
-        // seen.
+        // The report's wording depends on a race: QEMU's watchdog process may exit before or after
+        // the cluster stops waiting for the node.
         assertThat(cluster.stepDescriptions(cluster.lastFailoverReport("orphan")))
                 .anyMatch(step ->
                         step.contains("watchdogs accept connections")

@@ -9,6 +9,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests {@code prune-jars.sh}, which deletes jars that are no longer on the class path. */
 class PruneJarsTest {
     @TempDir Path target;
 

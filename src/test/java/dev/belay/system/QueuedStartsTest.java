@@ -14,7 +14,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A server with several VMs is lost, and the other one starts one at a time. */
+/**
+ * Cuts the power of a server that runs several VMs. The other server must restart them one at a
+ * time, in priority order.
+ */
 @Tag("failover")
 class QueuedStartsTest {
     private static final int VM_COUNT = 8;
@@ -24,12 +27,14 @@ class QueuedStartsTest {
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    /** The higher the number, the more important. */
     private static String vmName(int priority) {
         return "vm-" + priority;
     }
 
-    /** Without a guest: what counts is in which order their QEMUs start. */
+    /**
+     * Creates a VM without a guest OS, because only the start order matters. Higher priorities
+     * start first.
+     */
     private void createVm(int priority, String server) {
         var spec =
                 """
@@ -76,14 +81,14 @@ class QueuedStartsTest {
                 priorities.stream()
                         .sorted(Comparator.comparing(priority -> qemuStartTicks(vmName(priority), survivor)))
                         .toList();
-        // One may have begun before the others were heard of, and a second one beside it.
+        // The first two VMs may start out of order, because the other start commands may not have
+        // arrived yet.
         assertThat(startOrder.indexOf(VM_COUNT)).as("%s", startOrder).isLessThanOrEqualTo(2);
         assertThat(startOrder.subList(2, VM_COUNT))
                 .as("%s", startOrder)
                 .isSortedAccordingTo(Comparator.reverseOrder());
     }
 
-    /** The process table's word. */
     private long qemuStartTicks(String vm, String server) {
         List<Lab.Qemu> qemus = cluster.lab().runningQemus(vm);
         return qemus.stream()

@@ -14,7 +14,9 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeFormatter;
 
-/** Plain requests to a node, for what the lab's own client would not send. */
+/**
+ * Sends raw HTTP requests to a node of a test cluster, for cases that {@link Lab} does not support.
+ */
 final class RawApi {
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -41,19 +43,19 @@ final class RawApi {
         }
     }
 
-    /** As it is, for people. */
     static String getText(Lab lab, String path) {
         return send(lab.apis().getFirst(), "GET", path, "").body();
     }
 
-    /** By the node's own clock, to the second. */
+    /** Returns the time on the node's own clock, with a resolution of one second. */
     static Instant nodeTime(URI api) {
         var date = send(api, "GET", "/health/live", "").headers().firstValue("Date").orElseThrow();
         return DateTimeFormatter.RFC_1123_DATE_TIME.parse(date, Instant::from);
     }
 
     private static HttpResponse<String> send(URI api, String method, String path, String json) {
-        // A client of its own: a pooled connection would outlive the node that is cut from power.
+        // Each request uses a new client, because a pooled connection would outlive a node that
+        // loses power.
         try (var client = HttpClient.newBuilder().connectTimeout(Duration.ofSeconds(5)).build()) {
             var request =
                     HttpRequest.newBuilder(api.resolve(path))

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The package on an emulated Debian host with systemd, kernel WireGuard and KVM. */
+/** Tests the Debian package on an emulated host with systemd, kernel WireGuard and KVM. */
 @Tag("packaging")
 @Timeout(value = 60, unit = TimeUnit.MINUTES)
 class RealBootTest {
@@ -46,7 +46,7 @@ class RealBootTest {
                 new ProcessBuilder("resources/emulated-host.sh", dir.toString())
                         .redirectErrorStream(true)
                         .start();
-        // A timeout cannot interrupt a read from a pipe.
+        // Kill the host if it hangs, because JUnit's timeout cannot interrupt a read from a pipe.
         CompletableFuture.delayedExecutor(30, TimeUnit.MINUTES).execute(host::destroyForcibly);
         var lines = new ArrayList<String>();
         try {

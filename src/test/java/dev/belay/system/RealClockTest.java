@@ -12,14 +12,20 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The clock of a Debian guest that has its agent, and no time service. */
+/**
+ * Checks that Belay corrects a guest's clock through the QEMU guest agent. The clock falls behind
+ * because migration and lockstep replication pause the guest. The Debian guest runs no NTP service.
+ */
 @Tag("guests")
 class RealClockTest {
     private static final String VM = "clock";
     private static final String VM_PATH = "/api/v1/vms/" + VM;
     private static final String DRIFT_WARNING = "guest clock has lost";
 
-    /** A new copy of its disk and memory takes longer than that of the test guest. */
+    /**
+     * Copying the disk and memory to another server takes longer for Debian than for the minimal
+     * test guest.
+     */
     private static final Duration COPY_TIMEOUT = Duration.ofMinutes(5);
 
     private static final Duration TOLERANCE = Duration.ofSeconds(1);
@@ -36,7 +42,7 @@ class RealClockTest {
 
         awaitAccurateClock(guest);
 
-        // A move is too short to make a clock wrong by itself.
+        // Set the clock back, because a migration alone is too short to cause noticeable drift.
         var target = cluster.otherServer(cluster.serverOf(VM));
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()

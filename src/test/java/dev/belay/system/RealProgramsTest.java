@@ -12,15 +12,18 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * PostgreSQL and nginx in lockstep, under load. Nobody who has a connection may notice that servers
- * lose their power.
+ * Puts load on PostgreSQL and nginx in a lockstep VM, which runs on two servers at once. Cutting
+ * the power of either server must not affect any connected client.
  */
 @Tag("guests")
 class RealProgramsTest {
     private static final String VM = "programs";
     private static final int CLIENTS_PER_SERVICE = 4;
 
-    /** A new copy of its disk and memory takes longer than that of the test guest. */
+    /**
+     * Copying the disk and memory to the second server takes longer for Debian than for the minimal
+     * test guest.
+     */
     private static final Duration SYNC_TIMEOUT = Duration.ofMinutes(5);
 
     @RegisterExtension
@@ -46,7 +49,7 @@ class RealProgramsTest {
             assertThat(audit.acknowledged()).isPositive();
             assertThat(audit.isConsistent()).as("%s", audit).isTrue();
 
-            // Now the data base knows only what is on its disk.
+            // After a hard restart, the database contains only the data that reached its disk.
             LAB.lab().post("/api/v1/vms/" + VM + "/stop?kill=true");
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
@@ -58,7 +61,8 @@ class RealProgramsTest {
     }
 
     /**
-     * The other server goes on, and every client has replies from there on the connection it had.
+     * Asserts that the other server takes over, and that every client receives replies on its
+     * existing connection.
      */
     private static void cutPowerAndVerify(String server, ClusterDriver cluster, PersistentClients clients) {
         clients.awaitReplies();

@@ -11,8 +11,8 @@ import java.time.Instant;
 import java.util.Map;
 
 /**
- * Sets the wall clock of processes back to the day of a recording. Otherwise a test of recorded
- * data would depend on the date: tokens expire, and planned backups and drills fall due.
+ * Sets a process's wall clock back, for tests that run on recorded cluster data. Otherwise such
+ * tests would depend on today's date, because tokens expire and scheduled tasks become due.
  */
 final class RecordedTime {
     private static final String CLOCK_LIBRARY_SOURCE =
@@ -20,7 +20,7 @@ final class RecordedTime {
 
     private RecordedTime() {}
 
-    /** Returns the environment of processes for which it is now that time. */
+    /** Returns the environment variables that set a process's wall clock to {@code time}. */
     static Map<String, String> environment(Instant time, Path directory) {
         var library = directory.resolve("clock.so").toString();
         var offsetBytes =

@@ -16,7 +16,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** After a cut, a node's process starts anew to join again if it must, and only then. */
+/**
+ * Checks that a node process restarts after a network partition only if it cannot otherwise rejoin
+ * the cluster.
+ */
 @Tag("join")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class RejoinTest {
@@ -27,7 +30,10 @@ class RejoinTest {
     private static Lab lab;
     private static ClusterDriver cluster;
 
-    /** The VM runs on bravo, so bravo waits when it is cut off, and alpha does not. */
+    /**
+     * Places the VM on bravo. A partitioned node that runs a VM waits for the partition to heal. A
+     * partitioned node without VMs, such as alpha, restarts its process.
+     */
     @BeforeAll
     static void createVm() {
         lab = LAB.lab();
@@ -39,7 +45,10 @@ class RejoinTest {
         cluster.postServerAction("alpha", "/activate");
     }
 
-    /** TCP brings the heartbeats back only after Pekko would have taken the server out. */
+    /**
+     * TCP's retransmission backoff delays the heartbeats beyond the end of the outage, so long that
+     * Pekko would normally remove the server.
+     */
     @Test
     @Order(1)
     void nodeDoesNotRestartAfterTwoSecondOutage() {
@@ -86,7 +95,9 @@ class RejoinTest {
         awaitLogged(observer, "UID is now quarantined", lab.clusterAddress(node));
     }
 
-    /** Waits for a line with all these words, as only the log shows Pekko's list of members. */
+    /**
+     * Waits for a log line that contains all fragments. Only the log exposes Pekko's membership.
+     */
     private static void awaitLogged(String observer, String... fragments) {
         await("%s logs %s".formatted(observer, List.of(fragments)))
                 .atMost(ClusterDriver.TIMEOUT)

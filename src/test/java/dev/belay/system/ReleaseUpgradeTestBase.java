@@ -36,8 +36,9 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 
 /**
- * A cluster of a released version lost its power, and its nodes come back with this version:
- * nothing that it stored is lost. See {@code releases/README.md}.
+ * Checks that an upgrade from an earlier release loses nothing. Each subclass starts the current
+ * build on a recording, which holds that release's cluster data as it was after a power cut. See
+ * {@code releases/README.md}.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -45,7 +46,7 @@ abstract class ReleaseUpgradeTestBase {
     private static final Path RELEASES_DIRECTORY = Path.of("releases");
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** Of a VM: what follows from where it is. The rest never changes by itself. */
+    /** The fields that depend on where a VM runs. All other fields change only on request. */
     private static final List<String> VOLATILE_VM_FIELDS =
             List.of(
                     "state",
@@ -59,7 +60,7 @@ abstract class ReleaseUpgradeTestBase {
                     "failovers",
                     "failures");
 
-    /** Of a server: what runs there, and what its machine is like. */
+    /** The fields that depend on a server's hardware and on the VMs that it runs. */
     private static final List<String> VOLATILE_SERVER_FIELDS =
             List.of(
                     "api",
@@ -78,10 +79,10 @@ abstract class ReleaseUpgradeTestBase {
                     "secondaries",
                     "explanation");
 
-    /** Each release has stored one VM at level SYSTEM, by this name. */
+    /** Each recording contains a VM with this name, which runs in lockstep on two servers. */
     private static final String LOCKSTEP_VM = "twin";
 
-    /** From where the guests are asked. */
+    /** The tests connect to the guests from this node's network namespace. */
     private static final String CLIENT_NODE = "witness";
 
     private final LabExtension labExtension;
@@ -93,14 +94,15 @@ abstract class ReleaseUpgradeTestBase {
         this.recording = recording;
     }
 
-    /** What the cluster of one version stored, and said just before its power went. */
+    /**
+     * A released version's data files, together with the API responses that it gave just before the
+     * power cut.
+     */
     static final class Recording {
         private final Path directory;
         private final List<Path> links = new ArrayList<>();
 
-        /**
-         * @param release the name of its directory
-         */
+        /** Opens the recording in {@code releases/<release>}. */
         Recording(String release) {
             directory = RELEASES_DIRECTORY.resolve(release);
         }
@@ -114,7 +116,10 @@ abstract class ReleaseUpgradeTestBase {
             return options.withRestoreFrom(to);
         }
 
-        /** The VMs boot a file of their servers', which is to be where it was. */
+        /**
+         * Creates a symbolic link at the recorded path of a kernel or initrd, so that the VM can
+         * boot.
+         */
         private void linkBootFile(JsonNode pathField, String targetEnvVar) {
             var path = Path.of(pathField.asText());
             if (pathField.isNull() || Files.exists(path)) {
@@ -149,7 +154,10 @@ abstract class ReleaseUpgradeTestBase {
             }
         }
 
-        /** Returns the recorded line count and SHA-256 of a VM's disk, or of "VM/snapshot". */
+        /**
+         * Returns the recorded line count and SHA-256 of a guest's data file.
+         * @param name a VM name, or {@code <vm>/<snapshot>}
+         */
         String checksum(String name) throws IOException {
             return Files.readAllLines(directory.resolve("disks.txt")).stream()
                     .filter(line -> line.startsWith(name + " "))
@@ -158,7 +166,7 @@ abstract class ReleaseUpgradeTestBase {
                     .substring(name.length() + 1);
         }
 
-        /** The VMs whose lines on disk were counted, and what was counted. */
+        /** Maps each VM name to the recorded line count and SHA-256 of its guest's data file. */
         Map<String, String> diskChecksums() throws IOException {
             var vmNames = jsonLines("vms.jsonl").stream().map(vm -> vm.path("name").asText()).toList();
             return Files.readAllLines(directory.resolve("disks.txt")).stream()
@@ -168,7 +176,11 @@ abstract class ReleaseUpgradeTestBase {
         }
     }
 
-    /** The guests keep their addresses; this machine may have other ones in their network. */
+    /**
+     * Adds a client address in the subnet that the guests used when they were recorded. The address
+     * is confined to a node's namespace, because other tests on this machine may use the same
+     * subnet.
+     */
     @BeforeAll
     void joinGuestNetwork() {
         cluster = new ClusterDriver(labExtension.lab());
@@ -225,8 +237,9 @@ abstract class ReleaseUpgradeTestBase {
     }
 
     /**
-     * This test comes late, as it lowers a level: in lockstep an emulated guest may take minutes to
-     * boot on a busy machine.
+     * This test turns lockstep off, because an emulated guest in lockstep may take minutes to boot
+     * on a busy machine. It therefore runs after the tests that compare the cluster with the
+     * recording.
      */
     @Test
     @Order(Order.DEFAULT + 1)
@@ -246,7 +259,7 @@ abstract class ReleaseUpgradeTestBase {
         recording.diskChecksums().forEach(this::awaitChecksum);
     }
 
-    /** The cluster may be more than one version behind, and gets there in one go. */
+    /** The cluster may be several versions behind, and reaches the newest version in one step. */
     @Test
     @Order(Order.DEFAULT + 2)
     void updateCanBeFinished() {
@@ -256,9 +269,7 @@ abstract class ReleaseUpgradeTestBase {
                 .isEqualTo(ClusterVersion.NEWEST);
     }
 
-    /**
-     * @param expectedChecksum the number of lines on the guest's disk, and their SHA-256
-     */
+    /** Waits until the guest reports the expected line count and SHA-256 of its data file. */
     void awaitChecksum(String vm, String expectedChecksum) {
         awaitThat(() -> {
             var address = cluster.vm(vm).path("address").asText();
@@ -266,7 +277,7 @@ abstract class ReleaseUpgradeTestBase {
         });
     }
 
-    /** A node that has just come back may not have read all of its journal. */
+    /** Retries an assertion, because a restarted node may still be replaying its journal. */
     static void awaitThat(ThrowingRunnable assertion) {
         await().atMost(ClusterDriver.TIMEOUT).ignoreExceptions().untilAsserted(assertion);
     }
@@ -293,7 +304,10 @@ abstract class ReleaseUpgradeTestBase {
                 .forEach(field -> assertContainsJson(actual.path(field.getKey()), field.getValue()));
     }
 
-    /** All that was there is there; later versions may tell more beside it. */
+    /**
+     * Asserts that {@code actual} contains every field of {@code expected}. Later versions may add
+     * fields.
+     */
     static void assertContainsJson(JsonNode actual, JsonNode expected) {
         if (expected.isObject()) {
             expected.properties()

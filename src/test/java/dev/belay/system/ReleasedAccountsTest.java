@@ -11,8 +11,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A cluster that 0.2.0 founded with {@code belay init} starts with this version, and its accounts
- * and its token still log in. See {@code releases/README.md}.
+ * Checks that the user accounts and the API token of a Belay 0.2.0 cluster still work after an
+ * upgrade to the current build. See {@code releases/README.md}.
  */
 @Tag("update")
 class ReleasedAccountsTest {
@@ -32,7 +32,7 @@ class ReleasedAccountsTest {
             ReleaseUpgradeTestBase.awaitThat(() ->
                     assertThat(machines.run("alpha", "belay server list"))
                             .containsPattern("(?s)alpha .* up .*bravo .* up .*witness .* up "));
-            // A periodic task opens the remote API, up to a second after the local one.
+            // The remote API port may open up to a second after the local API is available.
             ReleaseUpgradeTestBase.awaitThat(
                     () -> machines.run("bravo", "bash -c '</dev/tcp/10.98.0.11/7350'"));
 
@@ -47,7 +47,10 @@ class ReleasedAccountsTest {
         }
     }
 
-    /** Logs in from another machine, with the fingerprint that 0.2.0 printed. */
+    /**
+     * Logs in from another machine, using the TLS certificate fingerprint recorded with version
+     * 0.2.0.
+     */
     private String logIn(BareMachines machines, String user, String password) throws IOException {
         return machines.run(
                 "bravo",

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A VM gets larger, and its disk outlives it. No acknowledged line is lost by either. */
+/** Resizes a VM, deletes it, and reuses its disk in a new VM. No acknowledged write may be lost. */
 @Tag("disks")
 class ResizeAndDiskReuseTest {
     private static final String VM = "changed";
@@ -36,7 +36,10 @@ class ResizeAndDiskReuseTest {
                 .until(() -> cluster.vm(VM).path("state").asText().equals("Stopped"));
     }
 
-    /** Others have left theirs in the same lab. */
+    /**
+     * Returns the size in MiB of each copy of this VM's disk. It ignores disks that other tests
+     * left behind.
+     */
     private List<String> diskSizes() {
         return call("GET", "/api/v1/disks", "")
                 .path("disks")
@@ -46,7 +49,7 @@ class ResizeAndDiskReuseTest {
                 .toList();
     }
 
-    /** As it was created, in the words of a specification. */
+    /** Returns a specification that recreates the VM. */
     private ObjectNode spec() {
         var vm = cluster.vm(VM);
         var spec = new ObjectMapper().createObjectNode();
@@ -88,7 +91,8 @@ class ResizeAndDiskReuseTest {
         cluster.awaitReachable(guest);
         assertThat(guest.lineCount()).isZero();
 
-        // Whoever reads the hint only then follows it.
+        // The warning explains how to reuse the old disks. That advice must still work after the
+        // new VM has started with an empty disk.
         cluster.deleteVm(VM);
         createVm("?disks=" + hint.group(1), spec);
         mirroredVm.awaitMirrored();

@@ -18,7 +18,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A stopped VM is backed up to a mount, put back, and survives the loss of that mount. */
+/**
+ * Backs up a stopped VM to a mounted directory, and restores the backup. The restored VM must keep
+ * working after the directory is unmounted.
+ */
 @Tag("backup")
 class RestoreTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension("restore");
@@ -88,7 +91,10 @@ class RestoreTest {
         assertThat(backUp(target, " --accept-mount")).isDirectory();
     }
 
-    /** The API is used directly, so no command has verified the backup. */
+    /**
+     * Checks that the servers detect a damaged backup. This method calls the API directly, because
+     * the CLI would detect the damage first.
+     */
     private void assertServersRejectDamagedBackup(Path backup) throws IOException {
         Files.write(backup.resolve("data.qcow2"), new byte[512], StandardOpenOption.APPEND);
         var spec = (ObjectNode) new ObjectMapper().readTree(backup.resolve("vm.json").toFile());
@@ -113,7 +119,7 @@ class RestoreTest {
         Files.writeString(manifest, original);
     }
 
-    /** Each server has its own mount namespace. */
+    /** Runs the command in the mount namespace of each server. */
     private void runOnServers(String command) throws IOException {
         for (var server : LAB.lab().servers()) {
             Script.run(

@@ -18,9 +18,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A cluster of the last release gets this build, node by node, while its VMs run. Until all have
- * it, both builds work side by side. {@code ReleaseCompatibilityTest} and {@code ReleasedVotersTest}
- * notice in seconds what older nodes do not understand.
+ * Updates a cluster from the last release to this build, node by node, while its VMs run. Both
+ * builds must interoperate until the update is complete. {@code ReleaseCompatibilityTest} and
+ * {@code ReleasedVotersTest} are much faster checks for protocol incompatibilities.
  */
 @Tag("update")
 class RollingUpdateTest {
@@ -44,8 +44,9 @@ class RollingUpdateTest {
                                             Map.of(
                                                     "JAVA_HOME",
                                                     System.getProperty("java.home"),
-                                                    // These nodes start without what was
-                                                    // prepared for them, on a busy machine.
+                                                    // The lease must outlast a node restart. That
+                                                    // is slow here, because the nodes have no AOT
+                                                    // cache and the machine is busy.
                                                     "BELAY_LEASE_DURATION",
                                                     "15s"))
                                     .withSettings("belay.calm.cool-down = 1s"));
@@ -54,7 +55,7 @@ class RollingUpdateTest {
 
     @Test
     void bothBuildsWorkSideBySideUntilAllNodesAreUpdated(@TempDir Path backups) throws IOException {
-        cluster.finishUpdate(); // to the newest version of the last release
+        cluster.finishUpdate(); // Advances to the newest cluster version that the last release supports.
         var guest = cluster.createVmWithOneLine("web");
         var firstServer = cluster.serverOf("web");
         var secondServer = cluster.otherServer(firstServer);
@@ -69,7 +70,7 @@ class RollingUpdateTest {
         assertThat(refusal.status()).isEqualTo(409);
         assertThat(refusal.errorText()).contains("requires Belay", secondServer + " has");
 
-        // Each build places a VM, and the other one sees what becomes of it.
+        // Create a VM in the mixed cluster. Nodes of both builds must list both VMs.
         LAB.lab().createVm(TestVm.of("late").withLevel("component").withDisk(TestVm.Disk.MIRRORED));
         cluster.awaitRunning("late");
         for (var node : LAB.lab().nodes()) {
@@ -83,7 +84,7 @@ class RollingUpdateTest {
 
         backUpThroughBothBuilds(backups);
 
-        // The old build takes over from the new one, and the new one from the old.
+        // Fail over from the new build to the old build, and back.
         failOver("web", guest);
         failOver("web", guest);
 
@@ -95,7 +96,7 @@ class RollingUpdateTest {
                     .until(() -> versions(node).path("version").asInt() == ClusterVersion.NEWEST);
         }
         var sourceServer = cluster.serverOf("web");
-        // A server that has just started has to tell first which QEMU it has.
+        // Retry, because a restarted server must first report its QEMU version.
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     var response =
@@ -107,13 +108,16 @@ class RollingUpdateTest {
                 .until(() -> cluster.serverOf("web").equals(cluster.otherServer(sourceServer)));
         cluster.awaitRunning("web");
         cluster.assertSingleQemu("web");
-        // A client finds the guest a moment after it has moved.
+        // The guest becomes reachable shortly after the migration.
         await().atMost(ClusterDriver.TIMEOUT).until(() -> guest.lineCount() == 1);
 
         assertOldBuildRefusesToStart(secondServer);
     }
 
-    /** Each build prunes the backup that the other one requested, and nothing else. */
+    /**
+     * Requests a backup through each build. The second request must prune the first backup, but not
+     * an unrelated backup.
+     */
     private void backUpThroughBothBuilds(Path backups) throws IOException {
         var unrelatedBackup = Files.createDirectory(backups.resolve("late-20200101-000000"));
         Files.writeString(unrelatedBackup.resolve("vm.json"), "{}");
@@ -155,7 +159,7 @@ class RollingUpdateTest {
         LAB.lab().awaitReady(ClusterDriver.TIMEOUT);
     }
 
-    /** The refusal comes from the old build, so it has the wording of that release. */
+    /** The expected message has the last release's wording, because the old build logs it. */
     private static void assertOldBuildRefusesToStart(String node) throws IOException {
         Files.delete(updateMarker(node));
         LAB.lab().crash(node);

@@ -15,15 +15,18 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The safety rules that the code cites by number are in docs/developer/safety.md. */
+/**
+ * Code comments cite the safety rules in docs/developer/safety.md by number. This test checks that
+ * every cited rule exists.
+ */
 class SafetyRulesTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
     private static final Pattern RULE = Pattern.compile("(?m)^### (\\d+)\\. ");
 
-    /** A comment's line may end in between. */
+    /** Matches whitespace, including a line break inside a comment. */
     private static final String SEPARATOR = "[\\s*/]+";
 
-    /** Of one rule, or of several: {@code safety.md N, N and N}. */
+    /** Matches a citation of one or more rules: {@code safety.md N, N and N}. */
     private static final Pattern CITATION =
             Pattern.compile(
                     "(?i)\\bsafety(?:\\.md)?%1$s(\\d+(?:(?:,|%1$sand)%1$s\\d+)*)".formatted(SEPARATOR));
@@ -48,7 +51,7 @@ class SafetyRulesTest {
         return NUMBER.matcher(list).results().map(number -> Integer.valueOf(number.group()));
     }
 
-    /** Not all there is: builds may run in it. */
+    /** Returns only source directories, because concurrent builds may modify other directories. */
     private static List<Path> sourceDirectories() throws IOException {
         try (var modules = Files.list(ROOT)) {
             return Stream.concat(modules, Stream.of(ROOT))

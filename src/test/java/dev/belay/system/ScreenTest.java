@@ -18,7 +18,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What people see of a guest without virtio, and type into it, before and after its server is lost.
+ * Tests remote screen and keyboard access before and after a failover. The guest uses no virtio
+ * devices.
  */
 @Tag("guests")
 class ScreenTest {
@@ -28,7 +29,9 @@ class ScreenTest {
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    /** The picture of a screen on which nothing happens differs by its cursor at most. */
+    /**
+     * Summarizes a screenshot. On an idle screen, only the blinking cursor changes the pixel count.
+     */
     private record Screenshot(int width, int height, long litPixels) {
         static Screenshot of(byte[] png) throws IOException {
             var image = ImageIO.read(new ByteArrayInputStream(png));
@@ -72,7 +75,7 @@ class ScreenTest {
         assertTypingChangesScreen(LAB.lab().apis().getFirst());
     }
 
-    /** The image of a guest that writes on its screen what is typed, and does nothing else. */
+    /** Writes the image of a guest that only echoes typed keys to its screen. */
     private static Path writeEchoImage(Path directory) throws IOException {
         var image = new byte[1024 * 1024];
         byte[] program = {
@@ -94,7 +97,7 @@ class ScreenTest {
     }
 
     private static void assertTypingChangesScreen(URI api) throws Exception {
-        // A server that has just taken over shows its screen in a moment.
+        // Retry, because the screen is briefly unavailable after a failover.
         var initialScreen =
                 await().atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()

@@ -8,20 +8,27 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Commands of a checkout that tests run as people do. */
+/** Runs the repository's scripts the way a user would. */
 final class Script {
     private Script() {}
 
-    /** The JDK that Belay fetches for a system with an old libc runs only where it lies. */
+    /**
+     * Skips the test if the JDK cannot be copied into a package. On systems with an old libc, Belay
+     * downloads a JDK that runs only from its installation directory.
+     */
     static void assumeRelocatableJdk() {
         assumeThat(Path.of(System.getProperty("java.home"), "libc"))
                 .as("packaging requires a system JDK 25")
                 .doesNotExist();
     }
 
-    /** Puts a script into a folder that is first on the PATH, in place of the real program. */
+    /**
+     * Installs {@code script} as a fake {@code program}. The caller must put {@code directory}
+     * first on the PATH.
+     */
     static void installFake(Path directory, String program, String script) throws IOException {
-        // Another process writes it: what this one starts beside that would keep it busy.
+        // A separate process writes the file. Otherwise, a process that this JVM starts
+        // concurrently could inherit the open file and cause "Text file busy".
         var writer =
                 new ProcessBuilder(
                                 "sh",
@@ -38,15 +45,14 @@ final class Script {
 
     static ProcessBuilder builder(String... command) {
         var builder = new ProcessBuilder(command).redirectErrorStream(true);
-        // The jars are there, and Maven is at work on them.
+        // Skip the build: the jars exist, and Maven is using them.
         builder.environment().put("BELAY_BUILT", "yes");
         return builder;
     }
 
     /**
-     * Shows what it prints while it runs; fails when it does.
-     *
-     * @return what it printed, errors among it
+     * Runs a command, echoes its output, and asserts that it succeeds.
+     * @return the combined standard output and standard error
      */
     static String run(String... command) throws IOException {
         var process = builder(command).start();

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What 0.1.0 stored: format 2. */
+/** Tests the upgrade from release 0.1.0 (data format 2). */
 @Tag("update")
 class SecondReleaseDataTest extends ReleaseUpgradeTestBase {
     private static final Recording RECORDING = new Recording("0.1.0");
@@ -32,7 +32,10 @@ class SecondReleaseDataTest extends ReleaseUpgradeTestBase {
         });
     }
 
-    /** A VM can still be made of the disks of {@code kept}, which was deleted. */
+    /**
+     * The recorded data includes a deleted VM named "kept". Its disks must remain available for
+     * reuse.
+     */
     @Test
     void keepsDisksOfDeletedVm() {
         awaitThat(() ->

@@ -11,8 +11,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Debian boots with Secure Boot, and what it notes in UEFI's variables stays through all that
- * happens to its servers.
+ * Boots Debian with Secure Boot, and checks that its UEFI variables survive migrations, server
+ * failures and backups.
  */
 @Tag("guests")
 class SecureBootTest {
@@ -20,7 +20,10 @@ class SecureBootTest {
     private static final String EFIVARS = "/sys/firmware/efi/efivars/";
     private static final String TEST_VARIABLE = EFIVARS + "Belay-be1a9000-0000-4000-8000-000000000001";
 
-    /** The first four bytes say that the variable is kept in the flash memory. */
+    /**
+     * Defines the shell function {@code note}, which writes the test variable. The first four bytes
+     * mark the variable as non-volatile.
+     */
     private static final String DEFINE_WRITE_FUNCTION =
             "note() { chattr -i %1$s 2>/dev/null; printf '\\7\\0\\0\\0%%s' $1 >%1$s; }; "
                     .formatted(TEST_VARIABLE);
@@ -50,7 +53,8 @@ class SecureBootTest {
         assertThat(cluster.serverOf(VM)).isEqualTo(source);
         vm.awaitProtected();
 
-        // The guest writes variables while its copy is lost, and while that is made again.
+        // The guest keeps writing variables while the server with its disk mirror fails and
+        // rejoins.
         var bootId = vm.guest().bootId();
         LAB.lab().kill(target);
         await().atMost(ClusterDriver.TIMEOUT)

@@ -16,7 +16,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A server is cut off on purpose, with a VM of each level on it. */
+/**
+ * Tests failover drills. A drill deliberately cuts a server off from the network, and compares each
+ * VM's recovery with Belay's prediction.
+ */
 @Tag("failover")
 class ServerDrillTest {
     private static final String DRILL_PATH = "/api/v1/servers/alpha/drill";
@@ -32,7 +35,9 @@ class ServerDrillTest {
         }
     }
 
-    /** Of a node that goes on hearing the others. */
+    /**
+     * Returns the API of the witness, a node that runs no VMs and stays connected during the drill.
+     */
     private URI witnessApi() {
         return cluster.lab().api(cluster.lab().nodes().getLast());
     }
@@ -128,7 +133,10 @@ class ServerDrillTest {
         }
     }
 
-    /** Whoever could end it is dead, so the kernel does. */
+    /**
+     * The node process normally ends its server's isolation. If that process crashes, the isolation
+     * must expire in the kernel.
+     */
     @Test
     void drillEndsEvenIfNodeProcessCrashes() {
         var startResponse =

@@ -8,7 +8,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A server loses its power, silently. */
+/**
+ * Tests failover when a whole server fails without warning. The cluster first fences the server: it
+ * stops renewing the server's lease (its permission to run VMs) and waits for that lease to expire.
+ */
 @Tag("failover")
 class ServerLossTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
@@ -59,7 +62,8 @@ class ServerLossTest {
                 .as("server of the VM after the failed server rejoins")
                 .isEqualTo(cluster.otherServer(originalServer));
         cluster.assertSingleQemu("web");
-        // Ready by its own account, it counts as a refuge once the others hear it, too.
+        // Poll, because the server reports ready before the other nodes consider it a failover
+        // target.
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     var vm = cluster.vm("web");
@@ -81,7 +85,8 @@ class ServerLossTest {
         assertThat(cluster.stepDescriptions(cluster.lastFailoverReport("db")))
                 .anyMatch(step -> step.contains("no Belay processes"))
                 .anyMatch(step -> step.startsWith("fencing " + originalServer))
-                // Refusals are evidence and no proof.
+                // Refused connections do not prove that the VMs have stopped, so the cluster still
+                // waits for the lease to expire.
                 .anyMatch(step -> step.contains("lease expired during"));
         cluster.lab().start(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
@@ -89,8 +94,8 @@ class ServerLossTest {
     }
 
     /**
-     * Paused longer than any lease, it goes on as if nothing had been, but nobody hears its VM. A
-     * disk of its own: a shared one stays locked by a server that is paused, and so cannot be had.
+     * The server resumes after its lease has expired, and its VM's output must not reach clients.
+     * The VM uses a local disk, because the paused server would keep a shared disk locked.
      */
     @Test
     @Tag("smoke")

@@ -13,8 +13,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.platform.commons.support.AnnotationSupport;
 
 /**
- * The lab that test classes hand on to each other. JUnit applies this to every class of the module:
- * those that share the lab run first, and it goes down before any other class starts.
+ * Passes one lab (a cluster simulated on this machine) from test class to test class. JUnit applies
+ * this extension to every class in the module: classes that share the lab run first, and the lab is
+ * shut down before any other class starts.
  */
 public final class SharedLab implements ClassOrderer, BeforeAllCallback {
     private static final ExtensionContext.Namespace NAMESPACE =
@@ -35,12 +36,12 @@ public final class SharedLab implements ClassOrderer, BeforeAllCallback {
         }
     }
 
-    /** Returns the lab that the last class left, or a new one. */
+    /** Returns the lab that the previous class released, or starts a new lab. */
     static Lab acquire(ExtensionContext context, Supplier<Lab> labFactory) {
         return removeIdleLab(context).orElseGet(labFactory);
     }
 
-    /** Keeps the lab for the next class. JUnit closes it if there is none. */
+    /** Keeps the lab for the next class. If no class follows, JUnit closes the lab. */
     static void release(ExtensionContext context, Lab lab) {
         context.getRoot().getStore(NAMESPACE).put(Lab.class, lab);
     }

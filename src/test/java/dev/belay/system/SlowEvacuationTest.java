@@ -11,7 +11,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A slow link stands in for guests with much memory. */
+/**
+ * Checks that a server's shutdown waits until its VM has migrated away. A slow link simulates a
+ * guest with a large amount of memory.
+ */
 @Tag("failover")
 class SlowEvacuationTest {
     @RegisterExtension

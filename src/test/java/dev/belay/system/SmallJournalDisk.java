@@ -4,8 +4,9 @@ import dev.belay.lab.Lab;
 import java.io.IOException;
 
 /**
- * A small disk of its own for a node's journal. It is in memory, and in the node's processes' view
- * of the files only: with them it goes, whatever becomes of the test.
+ * Puts a node's journal (its Raft log) on a small tmpfs that a test can fill up. The tmpfs exists
+ * only in the node's mount namespace, so it disappears with the node's processes even if the test
+ * fails.
  */
 final class SmallJournalDisk implements AutoCloseable {
     private static final int SIZE_MIB = 48;
@@ -16,7 +17,7 @@ final class SmallJournalDisk implements AutoCloseable {
         this.journal = journal;
     }
 
-    /** The journal moves there, and the node's process starts again. */
+    /** Moves the journal to a new tmpfs, and restarts the node process. */
     static SmallJournalDisk mount(Lab lab, String node) throws IOException, InterruptedException {
         var journal = new LabNodeDirectory(lab, node, lab.dataDirectory(node).resolve("journal"));
         journal.runWithNodeStopped(
@@ -29,7 +30,6 @@ final class SmallJournalDisk implements AutoCloseable {
         return new SmallJournalDisk(journal);
     }
 
-    /** To the last block. */
     void fill() throws IOException, InterruptedException {
         journal.run("dd if=/dev/zero of=$0/ballast bs=4k 2>/dev/null || stat $0/ballast");
     }
@@ -38,10 +38,11 @@ final class SmallJournalDisk implements AutoCloseable {
         journal.run("rm -f $0/ballast");
     }
 
-    /** The journal moves back to where the node's other data are. */
+    /** Moves the journal back to the node's regular disk. */
     @Override
     public void close() throws IOException, InterruptedException {
-        // Lazily: what is left of the killed process may have files open, and writes no more.
+        // Unmount lazily, because the killed process may still have files open, although it no
+        // longer writes.
         journal.runWithNodeStopped(
                 """
                 rm -f $0/ballast

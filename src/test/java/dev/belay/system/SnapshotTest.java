@@ -22,7 +22,9 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Snapshots, incremental backups and disk growth, with a real guest at each level. */
+/**
+ * Tests snapshots, incremental backups and disk growth, with a real guest at each protection level.
+ */
 @Tag("backup")
 class SnapshotTest {
     @RegisterExtension
@@ -81,11 +83,12 @@ class SnapshotTest {
         runBelay("vm revert %s two --yes --wait", level);
         cluster.awaitReachable(guest);
         assertThat(guest.lineCount()).isEqualTo(2);
-        // Only now: an emulated secondary can crash while the guest boots, and is then replaced.
+        // Wait for protection only after the boot. While an emulated guest boots, its lockstep
+        // replica on the other server may crash and be replaced.
         awaitProtected(level);
         assertThat(Files.mismatch(diskCopy("alpha", level), diskCopy("bravo", level))).isEqualTo(-1);
 
-        // The VM needs the snapshot no longer, not even for a new second copy.
+        // The VM no longer needs the snapshot, not even to create a new mirror.
         runBelay("vm snapshots %s --remove two", level);
         assertThat(runBelay("vm snapshots %s", level)).contains("no snapshots");
         runBelay("vm migrate %s %s --wait", level, cluster.otherServer(cluster.serverOf(level)));

@@ -10,16 +10,20 @@ import dev.belay.lab.Lab;
 import java.io.IOException;
 
 /**
- * A VM's QEMU on a server that is paused: it alone goes on, and the leash that would end it sleeps
- * on. Only the kernel's gate keeps it from being heard.
+ * A VM's QEMU process on a paused server. The test resumes only QEMU. Its watchdog, which would
+ * otherwise kill it, stays paused. The kernel's packet filter is then all that keeps the guest's
+ * output from reaching clients.
  */
 record StaleQemu(Lab lab, String vm, String server) {
-    /** Packets each way; more than waited for it while it slept. */
+    /**
+     * The packet count to wait for in each direction. It exceeds the backlog queued during the
+     * pause.
+     */
     private static final int MIN_PACKETS = 100;
 
-    /** Whoever asks the VM from that server's network asks this copy, too, and it answers. */
+    /** Resumes QEMU, and waits until its guest has received client requests and replied to them. */
     void resumeAndAwaitTraffic() {
-        // A switch that learns nothing sends each question to every copy.
+        // With MAC learning disabled, the bridge floods each request to every instance of the VM.
         run("ip -n " + lab.namespace(server) + " link set br0 type bridge ageing_time 0");
         long initialCount = tapPacketCount();
         run("kill -CONT " + pid());
@@ -35,7 +39,10 @@ record StaleQemu(Lab lab, String vm, String server) {
                 .pid();
     }
 
-    /** What guests there have heard and said, whether or not the gate let it pass. */
+    /**
+     * Counts the packets that the server's guests have exchanged, including those that the packet
+     * filter dropped.
+     */
     private long tapPacketCount() {
         var links = run("ip -n " + lab.namespace(server) + " -s -j link show type tun");
         try {

@@ -16,15 +16,17 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /**
- * The default run stays short, and every other test can be run by its topic. This reads sources, as
- * the tests of other modules are not on the class path.
+ * Checks how the slow tests are organized. Each must have a topic, which is a JUnit tag listed in
+ * {@code topics.txt}. The smoke tests, which are listed in {@code smoke.txt} and run by default,
+ * must fit in a time budget. This class reads source files, because the tests of other modules are
+ * not on the class path.
  */
 class SuitePlanTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
     private static final int SMOKE_BUDGET_SECONDS = 540;
     private static final String SMOKE = "smoke";
 
-    /** Annotations, and the top-level class or the method that has them. */
+    /** Captures a group of test annotations and the name of the annotated class or method. */
     private static final Pattern ANNOTATED_ELEMENT =
             Pattern.compile(
                     "(?ms)^ *(@(?:Tag|Test|ParameterizedTest)\\b.*?)^(?:class| +void) (\\w+)");
@@ -34,7 +36,7 @@ class SuitePlanTest {
     private static final Pattern SUPERCLASS =
             Pattern.compile("(?m)^(?:abstract )?class \\w+ extends (\\w+)");
 
-    /** What gives a test a lab, a QEMU or a browser. */
+    /** Matches source code that starts a test cluster, QEMU or a browser. */
     private static final Pattern HEAVY_FIXTURE =
             Pattern.compile(
                     "\\b(LabExtension|Lab\\.up|LabCluster\\.up|FakeNodeLabFixture|new (QemuLab|BareMachines|Browser))\\b");
@@ -43,8 +45,8 @@ class SuitePlanTest {
     private static final List<TaggedElement> TAGGED_TESTS = new ArrayList<>();
 
     /**
-     * @param name that of a class, or Class.method
-     * @param ownTags the tags that it does not inherit from its class
+     * A test class or method with its tags.
+     * @param name either {@code Class} or {@code Class.method}
      */
     private record TaggedElement(String name, List<String> ownTags, List<String> inheritedTags) {
         List<String> topics() {
@@ -149,7 +151,7 @@ class SuitePlanTest {
                 });
     }
 
-    /** Returns the topics that are tags: "unit" stands for the tests without one. */
+    /** Returns all topics except "unit", which is not a tag but selects the untagged tests. */
     private static Set<String> topics() throws IOException {
         return rows("topics.txt").stream()
                 .map(row -> row[0])

@@ -12,14 +12,14 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The systemd units, as far as one can tell without a systemd that runs them. */
+/** Checks the systemd units without running systemd. */
 class SystemdUnitsTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
     private static final Path FIREWALL_UNIT =
             ROOT.resolve("deployment/systemd/belay-docker-firewall.service");
     private static final Pattern SHELL_COMMAND = Pattern.compile("(?m)^ExecStart=/bin/sh -c '(.*)'$");
 
-    /** A slip in a unit is a line that systemd ignores. */
+    /** At run time, systemd would simply ignore a mistyped line. */
     @Test
     void unitsPassSystemdAnalyzeVerify(@TempDir Path directory) throws IOException {
         var analyze = Path.of("/usr/bin/systemd-analyze");
@@ -31,7 +31,7 @@ class SystemdUnitsTest {
                         FIREWALL_UNIT,
                         ROOT.resolve("deployment/docker/belay-container.service"))) {
             var copy = directory.resolve(unit.getFileName());
-            // The programs have to be there. Not every machine has Docker.
+            // The referenced programs must exist, and not every machine has Docker.
             Files.writeString(
                     copy,
                     Files.readString(unit)
@@ -59,7 +59,7 @@ class SystemdUnitsTest {
                   -I) echo "$*" >>"$rules" ;;
                 esac
                 """);
-        // Docker has no such chain there.
+        // Simulate a missing DOCKER-USER chain for IPv6.
         Script.installFake(directory, "ip6tables", "#!/bin/sh\nexit 1\n");
 
         for (int start = 0; start < 2; start++) {
@@ -79,7 +79,7 @@ class SystemdUnitsTest {
         assertThat(Script.run("env", "PATH=" + emptyDirectory, "/bin/sh", "-c", firewallCommand())).isEmpty();
     }
 
-    /** What the unit for Docker's firewall has a shell do, after systemd has read it. */
+    /** Returns the shell command of the Docker firewall unit, unescaped as systemd would. */
     static String firewallCommand() throws IOException {
         var matcher = SHELL_COMMAND.matcher(Files.readString(FIREWALL_UNIT).replace("\\\n", " "));
         assertThat(matcher.find()).as("shell command in %s", FIREWALL_UNIT).isTrue();

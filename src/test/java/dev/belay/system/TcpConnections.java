@@ -6,11 +6,11 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
-/** Looks at the TCP connections of another process. */
+/** Inspects the TCP connections of another process. */
 final class TcpConnections {
     /**
-     * The kernel tells a socket's options only to who has it, so this borrows each: the two system
-     * calls are pidfd_open and pidfd_getfd.
+     * Reading a socket's options requires its file descriptor, so the script duplicates each
+     * descriptor with pidfd_open (434) and pidfd_getfd (438).
      */
     private static final String SCRIPT =
             """
@@ -29,7 +29,7 @@ final class TcpConnections {
 
     private TcpConnections() {}
 
-    /** For each connection, whether its small messages leave at once. */
+    /** Returns for each connection whether TCP_NODELAY is set. */
     static List<Boolean> noDelayFlags(long pid) throws IOException, InterruptedException {
         var perl =
                 new ProcessBuilder("perl", "-e", SCRIPT, Long.toString(pid))

@@ -11,7 +11,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What {@code ./belay test} asks of Maven, and what it keeps. A script stands in for Maven. */
+/**
+ * Tests how {@code ./belay test} invokes Maven, and which results it keeps. A topic is a named
+ * group of tests. A deep run ({@code --deep}) is a longer run that skips topics that have already
+ * passed such a run. A fake script replaces Maven.
+ */
 class TestCommandTest {
     private static final String LAUNCHER =
             """

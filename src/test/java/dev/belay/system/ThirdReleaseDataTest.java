@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What 0.2.0 stored: format 3, and a backup. */
+/** Tests the upgrade from release 0.2.0 (data format 3). The recorded data includes a backup. */
 @Tag("update")
 class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
     private static final Recording RECORDING = new Recording("0.2.0");
@@ -52,14 +52,14 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
         awaitThat(() -> assertContainsJson(get("/api/v1/drills"), RECORDING.json("drills.json")));
     }
 
-    /** This runs last, as it replaces a VM. */
+    /** This test runs last, because it deletes a VM that the other tests need. */
     @Test
     @Order(Order.DEFAULT + 3)
     void restoresRecordedBackupWithAllData() throws IOException {
         var backups = Files.createDirectory(directory.resolve("backups"));
         Script.run("tar", "xJf", "releases/0.2.0/backup.tar.xz", "-C", backups.toString());
         var lab = LAB.lab();
-        // The guest in the backup has the address of web.
+        // Delete the VM "web" first, because the restored guest has the same IP address.
         new ClusterDriver(lab).deleteVm("web");
 
         Script.run(

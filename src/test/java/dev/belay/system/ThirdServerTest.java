@@ -13,12 +13,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * A VM on two of three servers: whatever one of the two suffers, the VM goes on on the other, and
- * is on the third as well before the lost one is back. All on one TCP connection.
+ * Runs a VM in lockstep on two of three servers: a primary and a secondary. When either fails, the
+ * VM continues on the survivor, and Belay restores lockstep with the spare server. The client's TCP
+ * connection must survive throughout.
  */
 @Tag("lockstep")
 class ThirdServerTest {
-    /** Servers that are lost over and over are to be used over and over, without quarantine. */
+    /** The short cool-down keeps servers that fail repeatedly out of quarantine. */
     @RegisterExtension
     static final LabExtension LAB =
             new LabExtension(
@@ -51,7 +52,8 @@ class ThirdServerTest {
 
         lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().kill(primary), secondary);
         awaitLockstepOn(secondary, spareServer);
-        // Without it no majority would be left: of the three servers two have a vote.
+        // The failed server may be a Raft voter. Restart it, so that a majority remains after the
+        // next failure.
         LAB.lab().start(primary);
         LAB.lab().awaitReady(primary, ClusterDriver.TIMEOUT);
         awaitLockstepOn(secondary, spareServer);
@@ -91,7 +93,7 @@ class ThirdServerTest {
         var replacedQemu = lockstepVm.qemu(partitionedServer);
         lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().cut(partitionedServer, Lab.Direction.BOTH), survivor);
         awaitLockstepOn(survivor, spareServer);
-        // Until then it stands still by itself.
+        // The replaced QEMU is only paused. It is killed once the partition heals.
         LAB.lab().heal(partitionedServer);
         LockstepVmDriver.awaitKilled(replacedQemu);
     }
@@ -102,7 +104,6 @@ class ThirdServerTest {
         lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().crash(primary), lockstepVm.secondary());
     }
 
-    /** The one server that the VM is not on. */
     private static String spareServer() {
         return LAB.lab().servers().stream()
                 .filter(server -> !server.equals(lockstepVm.primary()))
@@ -111,7 +112,7 @@ class ThirdServerTest {
                 .orElseThrow();
     }
 
-    /** Whichever of them is the first by then. */
+    /** Waits for lockstep on the given servers, with either server as the primary. */
     private static void awaitLockstepOn(String... servers) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()

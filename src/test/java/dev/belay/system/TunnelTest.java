@@ -13,12 +13,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Nodes that speak encrypted from the start: a VM survives its server, and a stranger on the
- * cluster's network reads nothing and is heard by nobody. It needs WireGuard.
+ * Tests a cluster whose nodes communicate through an encrypted WireGuard tunnel. Failover must
+ * work, and an outsider on the cluster network must be unable to read traffic or connect.
  */
 @Tag("security")
 class TunnelTest {
-    /** Those of the actors, the journal, the node's lifeline and the leashes. */
+    /**
+     * The ports for actor messages, for the Raft log, and for liveness checks of the node and of
+     * its VM watchdogs.
+     */
     private static final List<Integer> PORTS = List.of(7355, 7356, 7357, 7358);
 
     @RegisterExtension
@@ -58,7 +61,7 @@ class TunnelTest {
         cluster.deleteVm("web");
     }
 
-    /** Whoever it says that to hears it by the new one. */
+    /** Peers switch to the new key once the node has announced it. */
     @Test
     void nodeRotatesKeyWhileVmRuns() throws IOException {
         var guest = cluster.createVmWithOneLine("mail");
@@ -84,7 +87,6 @@ class TunnelTest {
         cluster.deleteVm("mail");
     }
 
-    /** One command each way, while a VM runs on two servers and somebody talks to it. */
     @Test
     void encryptionCanBeDisabledAndEnabledWhileVmRuns() {
         try (var lockstepVm = LockstepVmDriver.create(LAB.lab())) {
@@ -126,7 +128,7 @@ class TunnelTest {
                                 }));
     }
 
-    /** As systemd-networkd does with what it does not know. */
+    /** systemd-networkd deletes routing rules that it does not manage. */
     @Test
     void restoresDeletedRoutingRule() throws IOException {
         var node = cluster.lab().servers().getFirst();

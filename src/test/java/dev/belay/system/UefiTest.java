@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** UEFI's own shell reads the media in its CD drive, before and after its server is lost. */
+/** Reads ISOs from the CD drive in the UEFI shell, before and after a failover. */
 @Tag("guests")
 class UefiTest {
     private static final String VM_PATH = "/api/v1/vms/modern";
@@ -58,7 +58,8 @@ class UefiTest {
                 .until(() -> cluster.vm("modern").path("state").asText().equals("Lockstep"));
         assertThat(call("DELETE", DRIVE_PATH, "").errorText()).contains("in lockstep");
 
-        // What the second copy's console says begins with lockstep.
+        // The other server's console log begins only when lockstep replication starts. A match
+        // after the failover therefore cannot come from earlier output.
         var server = cluster.serverOf("modern");
         LAB.lab().kill(server);
         await().atMost(ClusterDriver.TIMEOUT)
@@ -74,12 +75,12 @@ class UefiTest {
         return Files.writeString(directory.resolve(text.split(" ")[1] + ".iso"), text.repeat(4096));
     }
 
-    /** The drive is the first of its devices with blocks; the shell shows them as text, too. */
+    /** Dumps the first block of the CD drive (blk0) until the dump contains the text. */
     private static void awaitIsoContent(String text) {
         var command = "dblk blk0 0 1\r".getBytes(StandardCharsets.US_ASCII);
         try (var client = HttpClient.newHttpClient()) {
-            // Kept open meanwhile: the guest reads slowly, and hears nothing from a line that is
-            // shut.
+            // Keep the socket open, because the guest reads slowly and unread input is lost on
+            // close.
             var socket = new AtomicReference<WebSocket>();
             await().atMost(ClusterDriver.TIMEOUT)
                     .pollInterval(Duration.ofSeconds(3))

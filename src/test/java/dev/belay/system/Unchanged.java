@@ -3,7 +3,10 @@ package dev.belay.system;
 import java.util.Optional;
 import java.util.function.Predicate;
 
-/** For Awaitility's {@code during}: the same as at the look before. */
+/**
+ * Matches a value that equals the previously polled value, for use with Awaitility's {@code
+ * during}.
+ */
 final class Unchanged<T> implements Predicate<T> {
     private Optional<T> previous = Optional.empty();
 

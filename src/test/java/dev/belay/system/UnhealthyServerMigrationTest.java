@@ -9,7 +9,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A part of a server fails, and the server lives on. */
+/**
+ * Checks that a VM migrates away from a running server whose uplink (its NIC on the client network)
+ * has failed.
+ */
 @Tag("network")
 class UnhealthyServerMigrationTest {
     private static final String VM = "connected";

@@ -18,9 +18,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * {@code belay update} on one node after the other, from the last release to this build and back,
- * while clients use a VM of each level. {@code PackageTest} has the same with one node and the real
- * package.
+ * Runs {@code belay update} on one node at a time, first from the last release to this build and
+ * then back. Meanwhile, clients use one VM at each protection level. {@code PackageTest} runs the
+ * same update on a single node with the real package.
  */
 @Tag("update")
 class UpdateTest {
@@ -50,7 +50,7 @@ class UpdateTest {
 
     @Test
     void updateAndRollbackCauseNoRebootOrBrokenConnection() throws IOException {
-        cluster.finishUpdate(); // to the newest version of the last release
+        cluster.finishUpdate(); // Advances to the newest cluster version that the last release supports.
         var guests = new LinkedHashMap<String, GuestClient>();
         var bootIds = new LinkedHashMap<String, Optional<String>>();
         var clients = new LinkedHashMap<String, SteadyClient>();
@@ -89,7 +89,10 @@ class UpdateTest {
         clients.values().forEach(SteadyClient::close);
     }
 
-    /** As its operator does it, logged in there. */
+    /**
+     * Runs the command in the node's network namespace, like an operator who is logged in to the
+     * node.
+     */
     private String updateNode(String node, List<String> args) throws IOException {
         var nodeDirectory = LAB.lab().config(node).getParent();
         var command =

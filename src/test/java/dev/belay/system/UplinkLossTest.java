@@ -19,13 +19,16 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** The cable to the clients is pulled out of a server whose VM somebody talks to. */
+/**
+ * Disconnects a server's uplink (its NIC on the client network) while a client uses a VM on that
+ * server. Belay should reroute the traffic through the other server over VXLAN.
+ */
 @Tag("network")
 class UplinkLossTest {
     private static final String VM = "cabled";
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** Waits of a busy machine are in it. */
+    /** Allows for delays on a busy machine. */
     private static final Duration MAX_STALL = Duration.ofSeconds(10);
 
     @RegisterExtension
@@ -81,14 +84,14 @@ class UplinkLossTest {
         cluster.deleteVm(VM);
     }
 
-    /** What the guest says is still compared, and the other copy is heard where it is. */
+    /** A lockstep VM already runs on both servers, so the secondary can take over. */
     @Test
     void lockstepVmSwitchesToServerWithWorkingUplink() {
         try (var lockstepVm = LockstepVmDriver.create(LAB.lab())) {
             var primary = lockstepVm.primary();
             lockstepVm.assertUninterruptedWithWrites(() -> setCarrier(primary, false), cluster.otherServer(primary));
         }
-        // Its API is on that side, too.
+        // Restore the uplink first, because API requests also use the client network.
         restoreUplinks();
         cluster.deleteVm(LockstepVmDriver.VM);
     }
@@ -100,7 +103,10 @@ class UplinkLossTest {
         assertThat(client.stats().isErrorFree()).as("%s", client.stats()).isTrue();
     }
 
-    /** Switches this machine's end of the server's cable to the clients. */
+    /**
+     * Simulates plugging or unplugging the uplink, by setting the other end of its veth pair up or
+     * down.
+     */
     private void setCarrier(String server, boolean isUp) {
         var peerIndex = links(server, "dev", "up0").path(0).path("link_index").asInt();
         for (var link : runForJson("ip", "-j", "link")) {

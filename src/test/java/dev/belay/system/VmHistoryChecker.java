@@ -18,11 +18,12 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * What the world saw of one VM while faults went on, and whether that could be.
+ * Records a VM's externally visible behavior during faults, and checks that it is consistent.
  *
- * <p>Three kinds of witnesses run until it is closed: one in the network of each server and one
- * outside ask port 9 which boot of the guest answers there; one looks whether two servers let a
- * QEMU of the VM be heard ({@link PacketFilterMonitor}); one appends lines to the guest's shared disk.
+ * <p>Three kinds of observers run until this object is closed. Probes request the guest's boot ID
+ * from several locations: each server's network, and the outside network. A {@link
+ * PacketFilterMonitor} checks whether two servers forward the VM's packets at the same time. A
+ * writer appends lines to the guest's shared disk.
  */
 final class VmHistoryChecker implements AutoCloseable {
     private static final long POLL_INTERVAL_MILLIS = 100;
@@ -38,12 +39,7 @@ final class VmHistoryChecker implements AutoCloseable {
     private final List<Long> acknowledgedLines = new ArrayList<>();
     private volatile boolean closed;
 
-    /**
-     * A boot of the guest answered.
-     *
-     * @param sentNanos when it was asked, in ns
-     * @param receivedNanos when the answer was there
-     */
+    /** The guest's reply to a probe. */
     private record Observation(String bootId, String location, long sentNanos, long receivedNanos) {}
 
     private VmHistoryChecker(Lab lab, String vm, GuestClient guest) {
@@ -53,7 +49,10 @@ final class VmHistoryChecker implements AutoCloseable {
         this.filterMonitor = new PacketFilterMonitor(lab, vm);
     }
 
-    /** Lines are appended, and looked for, only where the disk is shared: others come anew. */
+    /**
+     * Starts the observers. The writer runs only if the disk is shared, because a failover
+     * recreates other disks.
+     */
     static VmHistoryChecker start(Lab lab, String vm, GuestClient guest, TestVm.Disk disk) {
         var checker = new VmHistoryChecker(lab, vm, guest);
         for (var server : lab.servers()) {
@@ -89,7 +88,8 @@ final class VmHistoryChecker implements AutoCloseable {
     }
 
     private void probeFrom(String server) {
-        // Each time: after a power cut the server comes back with a new one.
+        // Enter the namespace on every probe, because a server gets a new namespace after a power
+        // cut.
         if (NetworkNamespace.enter(lab.namespace(server))) {
             probe(server);
         }
@@ -114,14 +114,13 @@ final class VmHistoryChecker implements AutoCloseable {
                 });
     }
 
-    /** How many boots of the guest were seen. */
     synchronized long bootCount() {
         return observations.stream().map(Observation::bootId).distinct().count();
     }
 
     /**
-     * Fails if two copies were active, or if a line is lost whose writing was acknowledged; and if
-     * a witness had its eyes closed. The guest has to answer by now.
+     * Fails if two instances were active at once, an acknowledged line was lost, or an observer was
+     * not working. The guest must be reachable when this method is called.
      */
     void check() {
         awaitRepliesAtAllLocations();
@@ -129,7 +128,10 @@ final class VmHistoryChecker implements AutoCloseable {
         assertConsistent();
     }
 
-    /** Where there is power now; everywhere else it was seen before. */
+    /**
+     * Waits for a new reply at every location except powered-off servers, where an earlier reply is
+     * sufficient.
+     */
     private void awaitRepliesAtAllLocations() {
         var now = System.nanoTime();
         var poweredLocations = locations.stream().filter(this::hasNetwork).toList();
@@ -144,7 +146,6 @@ final class VmHistoryChecker implements AutoCloseable {
         return location.equals(OUTSIDE) || Files.exists(Path.of("/run/netns", lab.namespace(location)));
     }
 
-    /** From where questions were answered that were asked since then. */
     private synchronized Set<String> locationsWithRepliesSince(long sinceNanos) {
         return observations.stream()
                 .filter(observation -> observation.sentNanos >= sinceNanos)
@@ -166,7 +167,10 @@ final class VmHistoryChecker implements AutoCloseable {
         }
     }
 
-    /** A boot that answered a question asked after a later boot had answered. */
+    /**
+     * Finds cases in which an old boot of the guest still served new requests after a newer boot
+     * had replied.
+     */
     private List<String> findOverlappingBoots() {
         Map<String, List<Observation>> byBoot = new LinkedHashMap<>();
         observations.stream()

@@ -7,11 +7,14 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The guide that the compose file starts beside a new cluster, without a container. */
+/**
+ * Tests the {@code what-next} script without Docker. In a Compose deployment, the script waits for
+ * the nodes to start and then prints the user's next steps.
+ */
 class WhatNextScriptTest {
     @Test
     void printsPendingNodesAndThenNextSteps(@TempDir Path directory) throws IOException {
-        // The second node is ready when it is asked again.
+        // The second node becomes ready on the second health check.
         Script.installFake(
                 directory,
                 "health",

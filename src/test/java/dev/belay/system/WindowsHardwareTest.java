@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The devices that Windows needs, as the Linux test guest sees them. Windows cannot run here. */
+/**
+ * Tests the virtual devices that Windows needs. It uses the Linux test guest, because Windows
+ * cannot run in the test environment.
+ */
 @Tag("guests")
 class WindowsHardwareTest {
     @RegisterExtension
@@ -31,7 +34,7 @@ class WindowsHardwareTest {
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
     private final List<String> secrets = new ArrayList<>();
 
-    @SuppressWarnings("NullAway.Init") // The test creates it first.
+    @SuppressWarnings("NullAway.Init") // Initialized at the start of the test.
     private GuestClient guest;
 
     @Test
@@ -88,7 +91,8 @@ class WindowsHardwareTest {
                 .isEqualTo(restoredVm.path("generationId").asText())
                 .isNotEqualTo(originalVm.path("generationId").asText());
 
-        // Without its TPM the guest can neither migrate nor unseal, so it is restarted.
+        // Belay must restart a VM whose TPM emulator has crashed, because the VM can then neither
+        // migrate nor unseal secrets.
         tpm().seal();
         awaitTpmStateSaved();
         long epoch = cluster.epoch(VM);
@@ -144,7 +148,8 @@ class WindowsHardwareTest {
     }
 
     /**
-     * The TPM answers a moment before its state is replicated. The secret is stored in the clear.
+     * Waits until the TPM state files on both servers contain the latest secret, which they store
+     * in plaintext. The wait is needed because the TPM responds before its state is replicated.
      */
     private void awaitTpmStateSaved() {
         for (var server : LAB.lab().servers()) {

@@ -25,8 +25,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A cluster of two emulated Xen hosts and a witness. Their storage has no locks, so only fencing
- * protects the disk.
+ * Tests failover in a cluster of two emulated Xen hosts and a witness (a node that runs no VMs).
+ * The shared storage has no file locks, so the disk is safe only if Belay stops the old guest
+ * before it starts the new guest.
  */
 @Tag("xen")
 @Timeout(value = 60, unit = TimeUnit.MINUTES)
@@ -36,8 +37,9 @@ class XenTest {
     private static final List<String> SERVERS = NODES.subList(1, 3);
 
     /**
-     * A JVM is about fifty times slower in an emulated dom0, so it does not vote and gets long
-     * timeouts. Periodic messages are rare, because they would otherwise queue up without bound.
+     * A JVM runs about fifty times slower on an emulated Xen host. The two servers therefore have
+     * long timeouts and are not Raft voters. Periodic messages are sent rarely, because they would
+     * otherwise queue up without bound.
      */
     private static final String CONFIG =
             """
@@ -130,7 +132,8 @@ class XenTest {
         var bootId = awaitBoot();
         assertThat(guest.append("first")).contains(1L);
 
-        // Clients and storage still reach the isolated host.
+        // Disconnect the host from the cluster network only. It can still reach the clients and the
+        // storage.
         Script.run("ip", "link", "set", "xen" + firstServer + "0", "nomaster");
         assertThat(guest.append("while isolated")).contains(2L);
         awaitVmField("primary", secondServer);

@@ -1,4 +1,4 @@
-/** Failures of real nodes with real guests: one class for each thing that can break. */
+/** System tests that inject failures into real nodes with real guests. */
 @NullMarked
 package dev.belay.system;
 

@@ -20,15 +20,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The baseline for lockstep: one guest in QEMU's COLO with default settings, without Belay. Its
- * disk is a local file, and is replicated only in lockstep.
+ * Runs one guest in COLO, QEMU's lockstep mode, without Belay and with default settings. The
+ * lockstep benchmarks use it as their baseline. In lockstep, a secondary QEMU runs the same guest
+ * as the primary, and periodic checkpoints copy the primary's state to it.
  */
 final class BareColo implements AutoCloseable, QmpListener {
     static final String GUEST_ADDRESS = "10.215.0.2";
     private static final String BRIDGE = "colo-br";
     private static final String HOST_ADDRESS = "10.215.0.1";
 
-    /** Belay's interval at rest. */
+    /** Matches the interval that Belay uses for an idle guest. */
     private static final int CHECKPOINT_INTERVAL_MILLIS = 400;
 
     private static final String MACHINE_OPTIONS =
@@ -92,7 +93,8 @@ final class BareColo implements AutoCloseable, QmpListener {
     private long pausedNanos;
 
     /**
-     * @param image a raw disk, which is copied; empty for a blank one
+     * Starts the primary QEMU.
+     * @param image the raw disk image to copy; if absent, the disk is blank
      */
     BareColo(int memoryMib, KernelBoot boot, Optional<Path> image) throws IOException {
         this.memoryMib = memoryMib;
@@ -183,7 +185,10 @@ final class BareColo implements AutoCloseable, QmpListener {
         LockstepTestbed.await("checkpoints of bare QEMU", () -> checkpointTotals().count() > 3);
     }
 
-    /** The totals so far. Fails if lockstep has ended, which would flatter the figures. */
+    /**
+     * Returns the checkpoint totals so far. This method fails if lockstep has ended, because the
+     * benchmark results would then be too optimistic.
+     */
     CheckpointTotals checkpointTotals() {
         if (!execute(primary, "query-migrate", QmpClient.arguments())
                         .path("status")
@@ -216,7 +221,7 @@ final class BareColo implements AutoCloseable, QmpListener {
 
     @Override
     public void onClose(String reason) {
-        // The next command reports it.
+        // The next command fails and reports the closed connection.
     }
 
     private static void runMonitorCommands(QmpClient qemu, String lines) {

@@ -7,7 +7,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code belay bench …}. */
+/** The entry point of {@code belay bench}. */
 @Command(
         name = "belay bench",
         mixinStandardHelpOptions = true,

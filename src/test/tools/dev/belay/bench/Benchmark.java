@@ -5,21 +5,18 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * One thing that is measured.
- *
- * @param name for the command line
+ * One scenario of the failover benchmark.
+ * @param name the scenario's name on the command line
  */
 record Benchmark(String name, String description, Measurement measurement) {
-    /** Measures, and gives the figures with what is wanted of them. */
     @FunctionalInterface
     interface Measurement {
         List<Metric> measure(Plan plan);
     }
 
     /**
-     * How much is measured.
-     *
-     * @param runs how often each fault happens
+     * The parameters of a benchmark run.
+     * @param runs how many times each fault is injected
      * @param loadDuration how long the machine is kept busy
      */
     record Plan(int runs, Duration loadDuration, LabOptions.ProgressListener progress) {}

@@ -3,18 +3,17 @@ package dev.belay.bench;
 import dev.belay.lab.LabException;
 
 /**
- * What Belay counted of a VM's checkpoints in a span of time.
- *
- * @param earlyCount how many of them came early
- * @param intervalMillis the delay between them at the end
+ * A lockstep VM's checkpoint counters over a period of time. A lockstep VM runs on a primary and a
+ * secondary server at once. A checkpoint briefly pauses it to copy its state to the secondary.
+ * @param seconds the length of the period; in a single reading, the time of that reading
+ * @param earlyCount the number of checkpoints that happened early because the two instances' output
+ * differed
+ * @param intervalMillis the checkpoint interval at the end of the period
  */
 record CheckpointTotals(double seconds, long count, long earlyCount, long pausedMillis, long intervalMillis) {
-    /**
-     * Whether checkpoints come early shows only if the delay between them is this many pauses long.
-     */
     private static final int MIN_INTERVAL_TO_PAUSE_RATIO = 3;
 
-    /** What the VM's first server has counted since it got into lockstep. */
+    /** Returns the primary's totals since the VM entered lockstep. */
     static CheckpointTotals read(LockstepTestbed testbed) {
         var statistics = testbed.vmJson().path("lockstep");
         if (!statistics.isObject()) {
@@ -28,9 +27,6 @@ record CheckpointTotals(double seconds, long count, long earlyCount, long paused
                 statistics.path("delayMillis").asLong());
     }
 
-    /**
-     * @param earlierTotals what {@link #read} said at the beginning
-     */
     static CheckpointTotals since(CheckpointTotals earlierTotals, LockstepTestbed testbed) {
         return read(testbed).minus(earlierTotals);
     }
@@ -57,19 +53,18 @@ record CheckpointTotals(double seconds, long count, long earlyCount, long paused
         return count / seconds;
     }
 
-    /** How long the guest paused for a checkpoint, on average. */
     double averagePauseMillis() {
         return count == 0 ? 0 : (double) pausedMillis / count;
     }
 
-    /** How much of the time the guest was paused. */
     double percentPaused() {
         return pausedMillis / seconds / 10;
     }
 
     /**
-     * How many checkpoints came early. That cannot be told when the delay is hardly longer than a
-     * pause, as even one that comes right after another has the pause between them.
+     * Formats the number of early checkpoints. The result is a dash if the interval is barely
+     * longer than a checkpoint pause, because early and periodic checkpoints are then
+     * indistinguishable.
      */
     String formatEarlyCount() {
         return intervalMillis < MIN_INTERVAL_TO_PAUSE_RATIO * averagePauseMillis()

@@ -4,13 +4,13 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
 
-/** Lays out a table for people. */
+/** Formats benchmark results as a plain-text table. */
 final class ColumnFormatter {
     private ColumnFormatter() {}
 
     /**
-     * @param leftAlignedColumns how many of the first columns are words, which begin at the same place. Numbers
-     *     end there
+     * Formats a table. The first {@code leftAlignedColumns} columns are left-aligned, and the
+     * others are right-aligned.
      */
     static String formatTable(int leftAlignedColumns, List<String> header, List<List<String>> rows) {
         var lines = Stream.concat(Stream.of(header), rows.stream()).toList();
@@ -28,7 +28,7 @@ final class ColumnFormatter {
         return text.toString();
     }
 
-    /** Three digits of a number, or more of a large one. */
+    /** Formats a number with up to two decimal places. Larger numbers get fewer places. */
     static String formatNumber(double value) {
         return String.format(
                 Locale.ROOT, value >= 100 ? "%.0f" : value >= 10 ? "%.1f" : "%.2f", value);

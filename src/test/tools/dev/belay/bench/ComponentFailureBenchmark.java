@@ -8,14 +8,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** What the clients of a VM at level COMPONENT notice when a disk or an uplink fails. */
+/**
+ * Measures the delay that a VM's clients see when a server's disk or network uplink fails. The VM
+ * has protection level COMPONENT, so it should survive these faults with the help of a second
+ * server that mirrors its disk. {@link MetricLabels} rewords the metric names for display.
+ */
 final class ComponentFailureBenchmark {
     private static final double DISK_ERROR_TARGET_MILLIS = 100;
     private static final double DISK_HANG_TARGET_MILLIS = 1000;
     private static final double UPLINK_TARGET_MILLIS = 300;
     private static final int WRITE_COUNT = 200;
 
-    /** What fails, where, and how long a client may wait for it. */
     private enum Scenario {
         PRIMARY_DISK_ERROR("its own disk fails", ComponentFault.DISK_ERROR, true, DISK_ERROR_TARGET_MILLIS),
         PRIMARY_DISK_HANG("its own disk falls silent", ComponentFault.DISK_HANG, true, DISK_HANG_TARGET_MILLIS),
@@ -72,7 +75,8 @@ final class ComponentFailureBenchmark {
                                                     writeLatencies.getLast(),
                                                     replyLatencies.getLast()));
                     testbed.lab().repair(server, ComponentFault.Component.values());
-                    // A new process trusts at once what is well again.
+                    // Restart the node process, which would otherwise wait for a while before it
+                    // trusts the repaired component.
                     testbed.lab().crash(server);
                     testbed.lab().awaitReady(LockstepTestbed.TIMEOUT);
                 }
@@ -98,7 +102,7 @@ final class ComponentFailureBenchmark {
                         0));
     }
 
-    /** Compares writes to the disks of two VMs in one lab, one after the other. */
+    /** Compares the write latency of a mirrored and an unmirrored VM in the same cluster. */
     static List<Metric> measureMirroringOverhead(Benchmark.Plan plan) {
         try (var testbed = LockstepTestbed.start("COMPONENT", plan.progress())) {
             awaitMirror(testbed);

@@ -18,9 +18,15 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
-/** Clients who do the same with a guest at the same time, each as soon as it has its last reply. */
+/**
+ * Runs a workload against a guest from several clients at once. Each client waits for a reply
+ * before it sends the next request.
+ */
 final class ConcurrentClients {
-    /** The slowest: eight who log in at once, in an emulated guest that is paused now and then. */
+    /**
+     * Long enough for the slowest workload, in which eight clients log in to an emulated guest at
+     * once.
+     */
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     private final DebianGuest guest;
@@ -35,9 +41,8 @@ final class ConcurrentClients {
     }
 
     /**
-     * Lets them ask for that long. To get to the program does not count.
-     *
-     * @throws LabException if any of them is not served
+     * Sends requests for the given duration, which excludes connection setup.
+     * @throws LabException if any client fails
      */
     static Sample measure(DebianGuest guest, Workload workload, int clientCount, Duration duration) {
         return new ConcurrentClients(guest, workload, clientCount).measure(duration);
@@ -77,7 +82,6 @@ final class ConcurrentClients {
         return latencies;
     }
 
-    /** Has each client do this, and waits for all. */
     private <T> List<T> runOnEachClient(ExecutorService executor, Duration duration, Callable<T> task) {
         try {
             var results = new ArrayList<T>();
@@ -104,7 +108,7 @@ final class ConcurrentClients {
             try {
                 connection.close();
             } catch (IOException e) {
-                // The connection was lost, and whoever asked on it has said so.
+                // The connection is already broken, and its client has reported that.
             }
         }
     }

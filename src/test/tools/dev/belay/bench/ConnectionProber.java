@@ -11,9 +11,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /**
- * Opens a fresh connection to a guest every 10 ms and asks something on it, until it is closed:
- * strangers who come before a fault as well as after it. All times are in ns as by {@link
- * System#nanoTime}.
+ * Simulates new clients by sending a request to a guest on a new connection every 10 ms. All times
+ * are {@link System#nanoTime} values.
  */
 final class ConnectionProber implements AutoCloseable {
     private static final int PORT = 7;
@@ -23,7 +22,6 @@ final class ConnectionProber implements AutoCloseable {
     private final String address;
     private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
 
-    /** When each answer came. */
     private final Queue<Long> replyTimes = new ConcurrentLinkedQueue<>();
 
     private volatile boolean closed;
@@ -33,18 +31,15 @@ final class ConnectionProber implements AutoCloseable {
         var _ = executor.submit(this::run);
     }
 
-    /** How many answers came. */
     int replyCount() {
         return replyTimes.size();
     }
 
     /**
-     * When strangers were served again after a fault: at the end of the longest time without an
-     * answer.
-     *
-     * @param injectionStart when the fault began
-     * @param injectionEnd when it had certainly happened. The result is empty until an answer came after
-     *     that
+     * Returns when service resumed, which is the end of the longest gap between replies. The result
+     * is empty until a reply has arrived after {@code injectionEnd}.
+     * @param injectionStart when the injection of the fault began
+     * @param injectionEnd when the injection was complete
      */
     OptionalLong recoveryTime(long injectionStart, long injectionEnd) {
         var times =
@@ -95,7 +90,7 @@ final class ConnectionProber implements AutoCloseable {
                 replyTimes.add(System.nanoTime());
             }
         } catch (IOException e) {
-            // The guest does not serve now; the next one tells more.
+            // Expected during an outage, which shows as a gap between replies.
         }
     }
 }

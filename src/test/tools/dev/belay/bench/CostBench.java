@@ -11,7 +11,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code belay bench cost}. */
+/**
+ * The command {@code belay bench cost}. It measures the overhead of lockstep (running a VM on two
+ * servers at once) or of cluster encryption.
+ */
 @Command(
         name = "cost",
         mixinStandardHelpOptions = true,

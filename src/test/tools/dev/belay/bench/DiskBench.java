@@ -14,7 +14,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code belay bench disk}. */
+/**
+ * The command {@code belay bench disk}, which measures disk I/O and the cost of bringing a disk's
+ * mirror up to date.
+ */
 @Command(
         name = "disk",
         mixinStandardHelpOptions = true,

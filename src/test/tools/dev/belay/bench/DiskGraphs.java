@@ -46,8 +46,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Two copies of a disk behind Belay's own storage daemons, and the block graphs that QEMU puts
- * above them.
+ * Builds the disk configurations (QEMU block graphs) that the disk benchmark compares. Two storage
+ * daemons on this machine each serve one copy of the disk. The "fast path" configurations open the
+ * local file directly instead of through its daemon.
  */
 final class DiskGraphs implements AutoCloseable {
     static final String PLAIN_QEMU_LABEL = "plain QEMU";
@@ -99,7 +100,7 @@ final class DiskGraphs implements AutoCloseable {
         return Path.of(System.getenv("BELAY_" + name));
     }
 
-    /** Without this, the watchdogs end the daemons. */
+    /** Postpones the deadline at which Belay's watchdog processes would stop the daemons. */
     void renewLease() {
         hypervisor.asHypervisor()
                 .replicas()
@@ -121,7 +122,8 @@ final class DiskGraphs implements AutoCloseable {
     }
 
     /**
-     * A fragmented file is written in random order, as a thin disk grows, and keeps a few holes.
+     * Fills the file with data. To fragment the file, this method writes it in random order, as a
+     * guest fills a thin-provisioned disk, and leaves a few holes.
      */
     private static void fill(Path file, boolean fragmented) throws IOException {
         int chunkCount = SIZE_MIB * (1024 * 1024 / CHUNK_BYTES);
@@ -137,7 +139,8 @@ final class DiskGraphs implements AutoCloseable {
                 FileChannel.open(file, StandardOpenOption.WRITE, ExtendedOpenOption.DIRECT)) {
             for (long chunk : chunks) {
                 if (fragmented) {
-                    // Otherwise ext4 reserves the neighboring blocks, which only works for a while.
+                    // Allocate each chunk explicitly. Otherwise ext4 would preallocate neighboring
+                    // blocks and prevent the fragmentation.
                     SparseFile.allocate(file, chunk * CHUNK_BYTES, CHUNK_BYTES);
                 }
                 out.write(block.duplicate(), chunk * CHUNK_BYTES);
@@ -154,7 +157,7 @@ final class DiskGraphs implements AutoCloseable {
         return file(localDaemon.spec());
     }
 
-    /** Image names for qemu-img. */
+    /** Maps the label of each configuration to its image argument for qemu-img. */
     Map<String, String> imageArguments() {
         var plainFileNode =
                 QmpClient.arguments()
@@ -172,7 +175,7 @@ final class DiskGraphs implements AutoCloseable {
                                         "raw",
                                         0)
                                 .withFastPath(true));
-        // The daemon holds the lock on this file.
+        // Disable locking, because the daemon already holds the lock on this file.
         fastPathNode.findParent("locking").put("locking", "off");
         var images = new LinkedHashMap<String, String>();
         images.put(PLAIN_QEMU_LABEL, toImageArgument(plainFileNode));
@@ -219,7 +222,9 @@ final class DiskGraphs implements AutoCloseable {
     }
 
     /**
-     * @param useCurrentAlgorithm false: MD5 without read-ahead, as with a 0.2.0 peer
+     * Measures checksum throughput.
+     * @param useCurrentAlgorithm if false, uses the algorithm of Belay 0.2.0, which is MD5 without
+     * read-ahead
      */
     double checksumMibPerSecond(boolean useCurrentAlgorithm) throws IOException {
         renewLease();

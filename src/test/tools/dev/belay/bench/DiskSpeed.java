@@ -14,18 +14,22 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Runs {@code qemu-img bench} on each block graph, in interleaved rounds.
- *
- * @param notes facts about each file
+ * Runs {@code qemu-img bench} on each disk configuration of {@link DiskGraphs}, and holds the
+ * results. Every round measures all configurations, so that a change in the machine's load affects
+ * them equally.
+ * @param notes the extent count and checksum throughput of each test file
  */
 record DiskSpeed(List<Row> rows, List<String> notes) {
     private static final double TARGET_SECONDS_PER_RUN = 0.3;
     private static final int MIN_REQUESTS = 50;
 
-    /** The step is a prime number of blocks, which visits the whole disk. */
+    /**
+     * The stride between requests is a prime number of blocks, so that the requests cover the whole
+     * disk.
+     */
     private static final String SCATTERED_4K_OPTIONS = "-s 4k -S " + 4096 * 40507;
 
-    /** Reads come first, because writes fill the holes. */
+    /** The read loads must run first, because the write loads fill the holes in the test file. */
     private static final List<Load> LOADS =
             List.of(
                     new Load("4K read QD1", SCATTERED_4K_OPTIONS + " -d 1"),
@@ -41,6 +45,11 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
 
     record Load(String name, String options) {}
 
+    /**
+     * The result for one load.
+     * @param ratio the IOPS relative to plain QEMU
+     * @param cpuMicros the CPU time per request
+     */
     record Cell(String load, double iops, double ratio, double cpuMicros) {}
 
     record Row(String file, String graph, List<Cell> cells) {}

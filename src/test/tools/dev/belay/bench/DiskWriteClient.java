@@ -17,11 +17,12 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Somebody who writes lines to the disk of a guest through everything that happens, on one
- * connection, each once the one before it was acknowledged; nobody else writes there. The guest
- * acknowledges with the line's number in its file: whatever is missing or there twice shifts the
- * numbers of all that follow. What the last ones became is asked when the guest has read its disk
- * anew.
+ * Detects lost or duplicated disk writes during faults. This client appends lines to a file in the
+ * guest, one at a time over a single connection. It must be the file's only writer.
+ *
+ * <p>The guest acknowledges each line with its line number, so a lost or duplicated line shifts all
+ * later numbers. A loss at the very end shifts nothing, so {@link #verify} also checks the whole
+ * file. Call it after restarting the guest, so that the file is read from disk.
  */
 final class DiskWriteClient implements AutoCloseable {
     private static final int PORT = 8;
@@ -29,7 +30,6 @@ final class DiskWriteClient implements AutoCloseable {
     private static final Duration WRITE_INTERVAL = Duration.ofMillis(50);
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(5);
 
-    /** What became of acknowledged lines. */
     record LineCounts(long acknowledged, long lost, long duplicated) {
         static final LineCounts NONE = new LineCounts(0, 0, 0);
 
@@ -47,7 +47,6 @@ final class DiskWriteClient implements AutoCloseable {
     private final Ledger ledger = new Ledger();
     private final AtomicLong maxLatencyNanos = new AtomicLong();
 
-    /** How long each line took, in ms. */
     private final List<Double> latenciesMillis = new CopyOnWriteArrayList<>();
 
     private volatile boolean closed;
@@ -90,7 +89,8 @@ final class DiskWriteClient implements AutoCloseable {
 
     private static String send(Socket socket, String line) throws IOException {
         socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
-        // There is never more than one answer under way.
+        // Creating a buffered reader for each request is safe, because at most one reply is in
+        // flight.
         var in =
                 new BufferedReader(
                         new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));
@@ -101,7 +101,6 @@ final class DiskWriteClient implements AutoCloseable {
         return reply;
     }
 
-    /** Ends the writing of lines. */
     @Override
     public void close() {
         closed = true;
@@ -115,7 +114,6 @@ final class DiskWriteClient implements AutoCloseable {
         }
     }
 
-    /** The longest that a line took since {@link #resetMaxLatency}, in ms. */
     double maxLatencyMillis() {
         return maxLatencyNanos.get() / 1e6;
     }
@@ -128,7 +126,7 @@ final class DiskWriteClient implements AutoCloseable {
         maxLatencyNanos.set(0);
     }
 
-    /** Why no more lines are written; empty: they are. */
+    /** Returns the error that stopped the writer, if any. */
     Optional<String> failure() {
         return failure;
     }
@@ -138,10 +136,8 @@ final class DiskWriteClient implements AutoCloseable {
     }
 
     /**
-     * Compares the acknowledged lines with those in the guest's file, which it has read from its
-     * disk.
-     *
-     * @throws LabException if the guest does not say what it has
+     * Compares the acknowledged lines with the guest's file.
+     * @throws LabException if the guest cannot be queried
      */
     LineCounts verify() {
         try (var connection = connect(address)) {
@@ -152,9 +148,7 @@ final class DiskWriteClient implements AutoCloseable {
         }
     }
 
-    /**
-     * Keeps account of what was written, what the guest said of it, and what must be in the file.
-     */
+    /** Tracks sent and acknowledged lines to derive the expected file contents. */
     static final class Ledger {
         private final MessageDigest fileDigest = sha256();
         private String pendingLine = "";
@@ -185,14 +179,15 @@ final class DiskWriteClient implements AutoCloseable {
         }
 
         /**
-         * Compares with what is in the file. A line that was not acknowledged may be there or not.
+         * Compares the ledger with the actual file. An unacknowledged line may or may not be
+         * present.
          */
         synchronized LineCounts compare(long lineCount, String checksum) {
             var wasIntact = lineCounts.lost() + lineCounts.duplicated() == 0;
             var includesPendingLine = !pendingLine.isEmpty() && lineCount == linesInFile + 1;
             addToCounts(0, includesPendingLine ? 0 : lineCount - linesInFile);
             if (wasIntact && lineCounts.lost() + lineCounts.duplicated() == 0 && !matchesChecksum(checksum, includesPendingLine)) {
-                // There are as many lines as there should be, but others.
+                // The line count matches but the contents differ, which counts as one lost line.
                 addToCounts(0, -1);
             }
             return lineCounts;

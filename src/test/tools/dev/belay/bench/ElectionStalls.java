@@ -8,25 +8,26 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * How long renewals and writes of the others stall when the journal's leader is lost: three voters,
- * one process and one network namespace each.
+ * Measures how long requests stall when the Raft leader fails. The requests are writes to the Raft
+ * log and renewals of a server's lease (its permission to run VMs). Each of the three Raft voters
+ * has its own process and network namespace.
  */
 public final class ElectionStalls {
-    /** How a leader is lost. */
     public enum LeaderFault {
         /** The leader's process is dead: connections are reset and refused. */
         KILLED,
-        /** The leader's packets are dropped: nothing tells that it is gone. */
+        /** The leader's packets are dropped, so only a timeout detects the failure. */
         SILENT
     }
 
     /**
-     * The longest that a renewal and that a write took which met the loss of one leader.
-     *
-     * @param fsync the median of what a bare fsync took on that disk meanwhile
-     * @param longestWait the longest that anybody on this machine had to wait for a processor or
-     *     the disk
-     * @param isHostResponsive whether these two are as the product takes them to be
+     * The measurements for one leader failure.
+     * @param renewal the longest latency of a lease renewal
+     * @param write the longest latency of a write
+     * @param fsync the median fsync latency of the host's disk
+     * @param longestWait the longest wait for a CPU or the disk on the host
+     * @param isHostResponsive whether {@code fsync} and {@code longestWait} were within the limits
+     * that Belay assumes
      */
     public record Stall(
             LeaderFault fault,
@@ -40,18 +41,13 @@ public final class ElectionStalls {
         }
     }
 
-    /**
-     * @param recentLogLines the newest lines of the voters' logs
-     */
     public record Report(List<Stall> stalls, List<String> recentLogLines) {}
 
     private static final Duration FAULT_DURATION = Duration.ofMillis(4000);
 
     private ElectionStalls() {}
 
-    /**
-     * @param rounds of each kind of loss
-     */
+    /** Injects each kind of fault {@code rounds} times. */
     public static Report measure(int rounds, Duration minElectionTimeout, Duration maxElectionTimeout)
             throws IOException {
         var directory = Files.createTempDirectory("belay-stalls");
@@ -99,7 +95,7 @@ public final class ElectionStalls {
         for (var voter : lab.voterNames()) {
             if (!voter.equals(failedLeader)
                     && requestsDuringFault.stream().noneMatch(request -> request.voter().equals(voter) && request.sentAt() > startNanos)) {
-                // No answer of this voter came back at all.
+                // This voter has not completed any new request since the fault began.
                 return FAULT_DURATION;
             }
         }
@@ -110,8 +106,8 @@ public final class ElectionStalls {
     }
 
     /**
-     * @param arguments rounds of each kind (10), shortest and longest election time-out in ms (as
-     *     in the defaults)
+     * Prints the measurements. The optional arguments are the number of rounds per fault, and the
+     * minimum and maximum election timeouts in milliseconds.
      */
     public static void main(String[] arguments) throws IOException {
         int rounds = arguments.length > 0 ? Integer.parseInt(arguments[0]) : 10;

@@ -8,8 +8,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What encryption between the nodes costs: the same VM in one lab, whose nodes first speak readably
- * and then through the tunnel.
+ * Measures the overhead of encrypting the traffic between nodes. The same VM is benchmarked before
+ * and after encryption is enabled. In the metric names, "readable" means unencrypted.
  */
 final class EncryptionCost {
     private static final String ENCRYPTION_PATH = "/api/v1/cluster/encryption";
@@ -21,11 +21,12 @@ final class EncryptionCost {
     private final LabOptions.ProgressListener progress;
 
     /**
-     * What was measured of one way to speak, in ms each.
-     *
-     * @param writeLatencies to a mirrored disk, each until the guest has acknowledged it
-     * @param checkpointPauses of the guest for a checkpoint, on average
-     * @param failoverStalls the longest that a client waited when the power of the VM's first server was cut
+     * The results with or without encryption, in milliseconds.
+     * @param writeLatencies the latencies of writes to a mirrored disk
+     * @param checkpointPauses for each run, the average time that the VM is paused to copy its
+     * state to the second server
+     * @param failoverStalls for each run, a client's longest wait after the primary server loses
+     * power
      */
     private record Costs(List<Double> writeLatencies, List<Double> checkpointPauses, List<Double> failoverStalls) {}
 
@@ -59,7 +60,10 @@ final class EncryptionCost {
         }
     }
 
-    /** Each two figures that belong together, and the second as a multiple of the first. */
+    /**
+     * Formats each pair of metrics with its ratio. The list must alternate between unencrypted and
+     * encrypted results.
+     */
     static String table(List<Metric> metrics) {
         var text = new StringBuilder("unencrypted : encrypted (ratio)");
         for (int i = 0; i + 1 < metrics.size(); i += 2) {

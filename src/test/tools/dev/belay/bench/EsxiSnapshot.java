@@ -14,12 +14,16 @@ import java.util.Map;
 import java.util.Random;
 import java.util.stream.Stream;
 
-/** Writes ESXi's snapshot formats, which qemu-img can read but not create. */
+/**
+ * Writes test files in the snapshot formats of VMware ESXi, which qemu-img can read but not create.
+ * Both formats store data in units called grains, and locate them through a directory of grain
+ * tables.
+ */
 public enum EsxiSnapshot {
     VMFS_SPARSE("vmfsSparse", 512, Integer.BYTES),
     SE_SPARSE("seSparse", 4096, Long.BYTES);
 
-    /** The unit in which a snapshot is changed. */
+    /** The size in bytes of each changed block. */
     public static final int BLOCK_BYTES = 4096;
 
     private static final int SECTOR_BYTES = 512;
@@ -40,7 +44,10 @@ public enum EsxiSnapshot {
         return type;
     }
 
-    /** Describes the existing {@code base-flat.vmdk}, and returns the .vmx file of its VM. */
+    /**
+     * Writes a descriptor for the existing {@code base-flat.vmdk}. Returns the path of a new VM
+     * configuration (.vmx) that uses this disk.
+     */
     public static Path writeBaseDescriptor(Path directory, long size) throws IOException {
         return writeDescriptor(directory, "base", "vmfs", "parentCID=ffffffff", size, "base-flat.vmdk");
     }
@@ -60,10 +67,10 @@ public enum EsxiSnapshot {
     }
 
     /**
-     * Writes {@code TYPE.vmdk} and {@code TYPE-delta.vmdk}, and returns the .vmx file of their VM.
-     *
+     * Writes a snapshot as {@code <type>.vmdk} and {@code <type>-delta.vmdk}. Returns the path of a
+     * new VM configuration (.vmx) that uses the snapshot.
      * @param parent the name of the parent's descriptor, without its extension
-     * @param blocks the new content of each changed block, by its offset on the disk
+     * @param blocks the new content of each changed block, keyed by disk offset
      */
     public Path write(Path directory, String parent, long size, Map<Long, byte[]> blocks)
             throws IOException {
@@ -128,7 +135,8 @@ public enum EsxiSnapshot {
     }
 
     /**
-     * Returns about this many changed blocks, in scattered runs of 4 to 128 KiB. Some are zeros.
+     * Returns about {@code count} changed blocks, in scattered runs of 4 to 128 KiB. Some blocks
+     * contain only zeros.
      */
     public static Map<Long, byte[]> randomChanges(Random random, long size, long count) {
         var contents = new byte[50][BLOCK_BYTES];

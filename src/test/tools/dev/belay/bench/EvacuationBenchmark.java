@@ -8,7 +8,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
 
-/** What a client of a VM at level RESTART notices when its server is emptied for maintenance. */
+/**
+ * Puts a server into maintenance mode, which live-migrates its VM to another server, and measures
+ * the pause that the VM's client sees.
+ */
 final class EvacuationBenchmark {
     private EvacuationBenchmark() {}
 

@@ -13,7 +13,9 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code belay bench failover}. */
+/**
+ * The command {@code belay bench failover}, which measures recovery times and idle resource usage.
+ */
 @Command(
         name = "failover",
         mixinStandardHelpOptions = true,
@@ -105,7 +107,7 @@ final class FailoverBench implements Callable<Integer> {
             try {
                 metrics.addAll(benchmark.measurement().measure(plan));
             } catch (LabException e) {
-                // The others may still tell something.
+                // Continue, because the remaining benchmarks are independent.
                 failed = true;
                 plan.progress().report(benchmark.name() + " FAILED: " + e.getMessage());
             }

@@ -16,8 +16,8 @@ import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Clients of the test guest. Each holds its connection, sends a line, and waits for the answer, so
- * one that is kept waiting asks less often.
+ * Generates closed-loop load on the test guest: each client keeps one connection open and waits for
+ * a reply before it sends the next line.
  */
 final class GuestLoadGenerator {
     private static final int TIMEOUT_MILLIS = 30_000;
@@ -27,14 +27,14 @@ final class GuestLoadGenerator {
 
     private GuestLoadGenerator() {}
 
-    /** What the guest is asked for. */
+    /**
+     * The kind of reply to request. In lockstep, two replicas of the guest handle each request, and
+     * differing replies force a costly checkpoint.
+     */
     enum Output {
-        /**
-         * The guest answers with the line and its number on the connection: both copies say the
-         * same.
-         */
+        /** The guest echoes the line with its sequence number. */
         IDENTICAL(7),
-        /** The guest answers among others how long it is up, to 10 ms: each copy says its own. */
+        /** The reply includes the guest's uptime, which differs between the replicas. */
         DIVERGING(9);
 
         private final int port;
@@ -60,11 +60,10 @@ final class GuestLoadGenerator {
                             new InputStreamReader(
                                     socket.getInputStream(), StandardCharsets.US_ASCII));
             if (output == Output.DIVERGING) {
-                var _ = in.readLine(); // The guest greets whoever connects.
+                var _ = in.readLine(); // Skip the greeting.
             }
         }
 
-        /** Asks once, and returns how long the answer took, in ns. */
         long roundTripNanos() throws IOException {
             var line = "line " + ++requestCount;
             var startNanos = System.nanoTime();
@@ -88,9 +87,7 @@ final class GuestLoadGenerator {
         }
     }
 
-    /**
-     * How long each answer takes, in ms, for one client that asks again 10 ms after the last one.
-     */
+    /** Returns the latencies of a single client, in ms. */
     static List<Double> measureLatencies(String address, Output output, Duration duration) {
         var latencies = new ArrayList<Double>();
         try (var connection = new Connection(address, output)) {
@@ -110,7 +107,7 @@ final class GuestLoadGenerator {
         return latencies;
     }
 
-    /** How many answers a second eight clients get together that ask again at once. */
+    /** Returns the combined throughput of concurrent clients that do not pause between requests. */
     static double measureRepliesPerSecond(String address, Output output, Duration duration) {
         var replies = new AtomicLong();
         var endNanos = System.nanoTime() + WARM_UP.plus(duration).toNanos();

@@ -9,7 +9,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What happens when nothing fails: at rest, under load, at the start. */
+/**
+ * Benchmarks a healthy cluster when it is idle, under CPU load, and starting up. {@link
+ * MetricLabels} rewords the metric names for display.
+ */
 final class HealthyClusterBenchmark {
     private static final Duration SAMPLE_DURATION = Duration.ofSeconds(60);
     private static final Duration SETTLE_TIME = Duration.ofSeconds(15);
@@ -48,7 +51,8 @@ final class HealthyClusterBenchmark {
 
     private static double cpuSeconds(long pid) {
         var stat = read("/proc/" + pid + "/stat");
-        // The program's name, in brackets, may hold blanks; user time is field 14, system time 15.
+        // Skip the first two fields, because the second (the program name in parentheses) may
+        // contain spaces. User time and system time are fields 14 and 15 in proc(5).
         var fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
         return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / TICKS_PER_SECOND;
     }
@@ -71,7 +75,10 @@ final class HealthyClusterBenchmark {
         }
     }
 
-    /** Keeps the cores busy for a while, in which no server may be taken for dead. */
+    /**
+     * Counts how often high CPU load makes the cluster mistake a healthy server for a failed one
+     * and fence (exclude) it.
+     */
     static List<Metric> measureUnderLoad(Benchmark.Plan plan) {
         try (var testbed = RestartTestbed.start(RestartTestbed.options(), plan.progress())) {
             testbed.createVm();
@@ -111,8 +118,7 @@ final class HealthyClusterBenchmark {
     }
 
     /**
-     * Begins a busy loop in a session of its own. It ends by itself even if nobody is left to end
-     * it.
+     * Starts a busy loop in its own session. It exits on a timer, in case the benchmark is killed.
      */
     private static Process startBusyLoop(Duration duration) {
         try {

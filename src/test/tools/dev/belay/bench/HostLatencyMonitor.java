@@ -12,33 +12,26 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
- * Measures what the machine makes everybody wait for who runs on it: again and again a thread
- * sleeps for a moment and makes a small write durable.
+ * Measures the host's scheduling latency and disk latency. A background thread alternately sleeps
+ * and performs a small write with fsync.
  */
 final class HostLatencyMonitor implements AutoCloseable {
-    /** What is promised holds on a disk whose usual fsync is no longer ... */
+    /**
+     * Belay's timing guarantees assume that the host stays within this limit and {@link #MAX_WAIT}.
+     */
     private static final Duration MAX_MEDIAN_FSYNC = Duration.ofMillis(20);
 
-    /** ... and as long as nobody has to wait for a processor or the disk for that long. */
     private static final Duration MAX_WAIT = Duration.ofMillis(500);
 
     private static final Duration SAMPLE_INTERVAL = Duration.ofMillis(20);
     private static final int WRITE_BYTES = 512;
 
-    /**
-     * One look.
-     *
-     * @param endNanos System.nanoTime() at the end
-     * @param oversleepNanos nanoseconds that the thread slept too long
-     * @param fsyncNanos nanoseconds that the write took
-     */
     private record Sample(long endNanos, long oversleepNanos, long fsyncNanos) {}
 
     /**
-     * What everybody had to wait for in a span of time.
-     *
-     * @param fsync the median of a small write
-     * @param longestWait the longest wait for a processor or the disk
+     * The host's latency over a period.
+     * @param fsync the median fsync latency
+     * @param longestWait the longest wait for a CPU or the disk
      */
     record Latency(Duration fsync, Duration longestWait) {
         boolean isWithinLimits() {
@@ -52,9 +45,7 @@ final class HostLatencyMonitor implements AutoCloseable {
     private volatile boolean isClosed;
     private volatile Optional<IOException> failure = Optional.empty();
 
-    /**
-     * @param directory on the disk that counts
-     */
+    /** Starts sampling the disk that holds the directory. */
     HostLatencyMonitor(Path directory) throws IOException {
         file =
                 FileChannel.open(
@@ -85,8 +76,8 @@ final class HostLatencyMonitor implements AutoCloseable {
     }
 
     /**
-     * The waits between two times of System.nanoTime(). A look that is under way at the end does
-     * not count.
+     * Returns the host's latency during the period between two {@link System#nanoTime} values. A
+     * sample that is still in progress is ignored.
      */
     Latency latencyBetween(long startNanos, long endNanos) {
         failure.ifPresent(cause -> {
@@ -97,7 +88,7 @@ final class HostLatencyMonitor implements AutoCloseable {
                         .filter(sample -> sample.endNanos() > startNanos && sample.endNanos() - sample.fsyncNanos() < endNanos)
                         .toList();
         if (samplesInPeriod.isEmpty()) {
-            // Not even a look came to its end.
+            // No sample completed, so the host was stalled throughout.
             var wholePeriod = Duration.ofNanos(endNanos - startNanos);
             return new Latency(wholePeriod, wholePeriod);
         }

@@ -9,7 +9,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.Predicate;
 
-/** VMs with one mirrored disk and nothing to boot, so that only their syncs load the machine. */
+/**
+ * Creates and monitors VMs for the mirroring benchmarks. Each VM has one mirrored disk and no
+ * operating system, so that disk copying is the only load on the machine.
+ */
 record IdleVms(Lab lab) {
     private static final Duration TIMEOUT = Duration.ofMinutes(30);
     private static final long POLL_MILLIS = 250;

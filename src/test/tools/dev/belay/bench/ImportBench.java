@@ -21,7 +21,9 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code belay bench import}. */
+/**
+ * The command {@code belay bench import}, which compares VM imports with {@code qemu-img convert}.
+ */
 @Command(
         name = "import",
         mixinStandardHelpOptions = true,
@@ -70,7 +72,8 @@ final class ImportBench implements Callable<Integer> {
             var rows = new ArrayList<List<String>>();
             for (int run = 1; run <= runs; run++) {
                 System.err.printf("run %d of %d%n", run, runs);
-                // An import is durable when it ends, so the baseline is flushed, too.
+                // Use a cache mode that flushes at the end, because an import also flushes its
+                // data.
                 double baselineSeconds =
                         measureSeconds(() ->
                                 runQemuImg(

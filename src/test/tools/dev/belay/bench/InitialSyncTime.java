@@ -12,13 +12,19 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Random;
 
-/** The time to the first mirror of a dense disk, and of one that alternates data and holes. */
+/**
+ * Measures how long it takes to copy a disk to a new mirror server. The benchmark compares a fully
+ * allocated disk with a sparse disk in which data blocks and holes alternate.
+ */
 record InitialSyncTime(double denseSeconds, double holesSeconds) {
     private static final int HOLE_COUNT = 200_000;
     private static final int BLOCK_BYTES = 4096;
     private static final long DISK_BYTES = 2L * HOLE_COUNT * BLOCK_BYTES;
 
-    /** A single large flush would make the lab's disk look hung. */
+    /**
+     * The file is flushed in steps, because Belay would mistake a single long flush for a hung
+     * disk.
+     */
     private static final long FLUSH_INTERVAL_BYTES = 16 << 20;
 
     static InitialSyncTime measure(LabOptions.ProgressListener progress) throws IOException {
@@ -53,7 +59,9 @@ record InitialSyncTime(double denseSeconds, double holesSeconds) {
         return seconds;
     }
 
-    /** Writes the file directly, because a copy from an image would fill the holes. */
+    /**
+     * Writes the VM's disk file directly, because creating it from an image would fill the holes.
+     */
     private static void fill(Path disk, int strideBytes) throws IOException {
         var block = new byte[BLOCK_BYTES];
         new Random(1).nextBytes(block);

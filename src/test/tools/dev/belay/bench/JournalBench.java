@@ -34,8 +34,8 @@ import org.apache.pekko.persistence.typed.javadsl.EventHandler;
 import org.apache.pekko.persistence.typed.javadsl.EventSourcedBehavior;
 
 /**
- * How long an entity waits for one event to be stored: three voters on this machine, each with a
- * folder and a log of its own on the same disk, beside a bare fsync on that disk.
+ * Measures how long the journal (Belay's Raft log) takes to persist one event, and compares that
+ * with a plain fsync. Three Raft voters run on this host and share one disk.
  */
 public final class JournalBench {
     private static final int WARM_UP_EVENTS = 300;
@@ -43,7 +43,6 @@ public final class JournalBench {
     private static final int EVENT_BYTES = 300;
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    /** Half of them took at most {@code median}, 99 of a hundred at most {@code p99}. */
     public record Latencies(Duration median, Duration p99, Duration max, List<Duration> samples) {
         private static Latencies of(List<Duration> samples) {
             var sorted = samples.stream().sorted().toList();
@@ -56,9 +55,9 @@ public final class JournalBench {
     }
 
     /**
-     * @param writes how long events of 300 bytes took, one after the other, asked for on a
-     *     follower's node
-     * @param fsync how long those of a file took to which as many bytes were added
+     * The results of one run.
+     * @param writes the latencies of sequential writes submitted on a follower
+     * @param fsync the latencies of appending the same number of bytes to a file and syncing it
      */
     public record Report(int voters, int events, Latencies writes, Latencies fsync) {}
 
@@ -80,7 +79,7 @@ public final class JournalBench {
         return Metric.of(label, "ms", latencies.samples().stream().map(JournalBench::millis).toList());
     }
 
-    /** Measures on the disk of the folder for temporary files. Takes about half a minute. */
+    /** Runs the benchmark in a temporary directory. This takes about half a minute. */
     public static Report run() throws Exception {
         var directory = Files.createTempDirectory("belay-journal-bench");
         try {
@@ -90,7 +89,7 @@ public final class JournalBench {
         }
     }
 
-    /** Measures on the disk of this folder, which has to exist. */
+    /** Runs the benchmark in the given directory, which must exist. */
     public static Report run(Path directory) throws Exception {
         var fsync = measureFsync(directory.resolve("fsync"));
         var addresses = allocateAddresses(List.of("a", "b", "c"));
@@ -133,7 +132,7 @@ public final class JournalBench {
 
     private record PersistEvent(String event, ActorRef<Done> replyTo) {}
 
-    /** Stores what it is told, and nothing else. */
+    /** A minimal entity that persists each event it receives. */
     private static final class Writer extends EventSourcedBehavior<PersistEvent, String, Integer> {
         private Writer() {
             super(PersistenceId.of("vm", "journal-bench"));
@@ -192,8 +191,8 @@ public final class JournalBench {
     }
 
     /**
-     * How long an fsync takes on the disk of this folder, in ms. It is of a file to which as much
-     * is added as an event has.
+     * Measures how long it takes to append one event's worth of bytes to a file in the directory
+     * and fsync it.
      */
     static List<Double> measureFsyncMillis(Path directory) {
         var file = directory.resolve("fsync-" + ProcessHandle.current().pid());
@@ -237,9 +236,7 @@ public final class JournalBench {
         }
     }
 
-    /**
-     * @param arguments a folder on the disk to measure (of the temporary files)
-     */
+    /** Prints the measurements. The optional argument is a directory on the disk to benchmark. */
     public static void main(String[] arguments) throws Exception {
         var report = arguments.length > 0 ? run(Path.of(arguments[0])) : run();
         System.out.printf(

@@ -15,11 +15,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /**
- * A process with one voter of a journal and nothing else. It renews a lease ten times a second and
- * writes one small thing after the other, and tells on standard output how long each took:
+ * A process that runs a single Raft voter for {@link ElectionStalls}. It renews a lease ten times a
+ * second and continuously writes small log entries. For each request, it prints a line of this form:
  *
  * <pre>
- *   renewed|wrote &lt;System.nanoTime() when it was asked&gt; &lt;nanoseconds until the answer&gt; ok|failed
+ *   renewed|wrote &lt;System.nanoTime() of the request&gt; &lt;latency in ns&gt; ok|failed
  * </pre>
  */
 public final class JournalVoter {
@@ -36,8 +36,8 @@ public final class JournalVoter {
     }
 
     /**
-     * @param arguments name, folder, shortest and longest election time-out in ms, and {@code
-     *     name=host:port} of each voter
+     * Starts the voter. The arguments are its name, its data directory, the minimum and maximum
+     * election timeouts in milliseconds, and one {@code name=host:port} entry per voter.
      */
     public static void main(String[] arguments) throws Exception {
         var voters =

@@ -18,30 +18,27 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * What level SYSTEM costs the clients of a guest: the same requests to the same guest within a
- * minute, on two servers, and after that on one.
+ * Measures how much lockstep slows down a guest's clients. In lockstep, the guest runs on two
+ * servers and is paused for a checkpoint at regular intervals. For each checkpoint interval, the
+ * benchmark sends the same requests first in lockstep and then without it.
  */
 final class LockstepCost {
     private static final Duration WARM_UP = Duration.ofSeconds(1);
     private static final Duration SETTLE_TIME = Duration.ofSeconds(1);
 
-    /** The governor looks twice in this time. */
+    /** This is long enough for Belay to adjust the checkpoint interval twice. */
     private static final Duration TUNING_TIME = Duration.ofSeconds(11);
 
     /**
-     * How often checkpoints are taken.
-     *
-     * @param fixedDelay one is taken at least this often; empty: as Belay finds best
+     * A checkpoint interval.
+     * @param fixedDelay the interval, or empty if Belay tunes it automatically (labeled "governed")
      */
     record Interval(Optional<Duration> fixedDelay) {
         String label() {
             return fixedDelay.map(delay -> delay.toMillis() + " ms").orElse("governed");
         }
 
-        /**
-         * The settings of this pace. The least and the greatest delay are alike, so that it stays
-         * as it is.
-         */
+        /** Returns settings that pin the interval by making its minimum and maximum equal. */
         private String settings() {
             return fixedDelay.map(delay ->
                             """
@@ -58,13 +55,12 @@ final class LockstepCost {
     }
 
     /**
-     * How much is measured.
-     *
-     * @param duration how long each of the eight measurements of a pace takes
+     * The parameters of a benchmark run.
+     * @param duration the duration of a single measurement; each checkpoint interval needs eight
+     * measurements
      */
     record Plan(int runs, Duration duration, List<Interval> intervals, LabOptions.ProgressListener progress) {}
 
-    /** A node's file as it was, and the pace that it has now. */
     private record NodeConfig(String originalText, Interval interval) {}
 
     private final Plan plan;
@@ -76,8 +72,8 @@ final class LockstepCost {
     }
 
     /**
-     * Measures the paces in the order of the plan. What fails is told, and does not cost the
-     * others.
+     * Benchmarks each checkpoint interval in turn. A failure is reported and does not affect the
+     * other intervals.
      */
     static LockstepCostReport measure(Plan plan) {
         var benchmark = new LockstepCost(plan);
@@ -127,7 +123,10 @@ final class LockstepCost {
         }
     }
 
-    /** Measures in one lab until a pace fails, which is not tried again. */
+    /**
+     * Starts a cluster and takes intervals from the list until the list is empty or a measurement
+     * fails. The failed interval is removed too.
+     */
     private void measureUntilFailure(List<Interval> remainingIntervals) {
         try (var testbed = LockstepTestbed.start("RESTART", plan.progress())) {
             var configs = new TreeMap<String, NodeConfig>();
@@ -193,7 +192,10 @@ final class LockstepCost {
                 List.of(GuestLoadGenerator.measureRepliesPerSecond(address, output, duration)));
     }
 
-    /** Gives the pace to the server that runs the VM. Its node reads it when it starts. */
+    /**
+     * Sets the interval on the VM's server. This restarts the node process, because it reads its
+     * settings only at startup.
+     */
     private void applyInterval(LockstepTestbed testbed, Interval interval, Map<String, NodeConfig> configs) throws IOException {
         var server = testbed.primary();
         var configFile = testbed.lab().config(server);

@@ -9,9 +9,9 @@ import java.util.Locale;
 import java.util.stream.Stream;
 
 /**
- * What level SYSTEM costs, for people and for programs.
- *
- * @param failures how often a pace could not be measured
+ * Formats the results of {@link LockstepCost} as a table or as JSON. The output labels each result
+ * with a protection level: SYSTEM for lockstep, and RESTART for a VM that runs on one server.
+ * @param failures the number of checkpoint intervals that could not be measured
  */
 record LockstepCostReport(List<Row> rows, int failures) {
     private static final List<String> HEADER =
@@ -26,10 +26,9 @@ record LockstepCostReport(List<Row> rows, int failures) {
                     "EARLY");
 
     /**
-     * What clients saw.
-     *
-     * @param latencies in ms
-     * @param perSecond one value for each run
+     * Measurements taken by clients.
+     * @param latencies the latency of each reply, in milliseconds
+     * @param perSecond the throughput of each run, in replies per second
      */
     record Sample(List<Double> latencies, List<Double> perSecond) {
         private Sample merge(Sample other) {
@@ -37,12 +36,7 @@ record LockstepCostReport(List<Row> rows, int failures) {
         }
     }
 
-    /**
-     * One pace and one kind of output.
-     *
-     * @param standalone at level RESTART
-     * @param lockstep at level SYSTEM
-     */
+    /** The results for one checkpoint interval and one kind of guest output. */
     record Row(Output output, String interval, Sample standalone, Sample lockstep, CheckpointTotals checkpoints) {
         private Row merge(Row other) {
             return new Row(
@@ -103,7 +97,7 @@ record LockstepCostReport(List<Row> rows, int failures) {
         }
     }
 
-    /** Rows with the same pace and output become one. */
+    /** Merges rows that have the same interval and output. */
     LockstepCostReport {
         var merged = new LinkedHashMap<String, Row>();
         rows.stream()
@@ -121,7 +115,7 @@ record LockstepCostReport(List<Row> rows, int failures) {
         return MetricFormatter.json(rows.stream().flatMap(Row::metrics).toList());
     }
 
-    /** Both values, and the second as a multiple of the first. */
+    /** Formats both values and their ratio. */
     static String formatComparison(double baseline, double measured) {
         return "%s : %s (%s)"
                 .formatted(

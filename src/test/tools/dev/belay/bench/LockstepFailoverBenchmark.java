@@ -15,14 +15,14 @@ import java.util.OptionalDouble;
 import java.util.function.Function;
 
 /**
- * What clients notice when one of the two servers of a VM at level SYSTEM is lost. A run that fails
- * is told, and the next one begins in a new lab; what the others measured stays.
+ * Measures the interruption that clients see when a lockstep VM fails over. Such a VM runs on a
+ * primary and a secondary server at once. If a run fails, the benchmark keeps the earlier results
+ * and continues in a new cluster. {@link MetricLabels} rewords the metric names for display.
  */
 final class LockstepFailoverBenchmark {
     private static final Duration SETTLE_TIME = Duration.ofSeconds(2);
     private static final int WARM_UP_CONNECTIONS = 50;
 
-    /** After so many failed runs in a row it is not bad luck. */
     private static final int MAX_CONSECUTIVE_FAILURES = 3;
 
     private static final int MAX_LEADER_ATTEMPTS = 6;
@@ -44,9 +44,12 @@ final class LockstepFailoverBenchmark {
     private long uncheckedLines;
 
     /**
-     * What one loss cost, in ms.
-     *
-     * @param decisionMillis absent when the VM's arbiter was lost as well
+     * The durations measured in one failover, in milliseconds. {@link LockstepFault.Targets}
+     * describes the first three.
+     * @param resync the time to restore lockstep
+     * @param resyncStall a client's longest wait while lockstep is restored
+     * @param decisionMillis how long the cluster took to decide on the failover, or empty if the
+     * deciding node failed too
      */
     private record Run(
             double takeover,
@@ -62,12 +65,11 @@ final class LockstepFailoverBenchmark {
         this.primaryIsLeader = primaryIsLeader;
     }
 
-    /** The loss of a server while another one leads the journal, as Belay sees to. */
+    /** Measures the normal case, in which the primary's server is not the Raft leader. */
     static Benchmark.Measurement of(LockstepFault fault) {
         return plan -> new LockstepFailoverBenchmark(plan, fault, false).metrics();
     }
 
-    /** The loss of a server that leads the journal. */
     static Benchmark.Measurement onRaftLeader(LockstepFault fault) {
         return plan -> new LockstepFailoverBenchmark(plan, fault, true).metrics();
     }
@@ -118,7 +120,6 @@ final class LockstepFailoverBenchmark {
         return Metric.of(description, "ms", runs.stream().map(value).toList(), target);
     }
 
-    /** A figure that should be zero. */
     private static Metric errorCount(String description, String unit, long count) {
         return Metric.of("... " + description, unit, List.of((double) count), 0);
     }
@@ -136,7 +137,10 @@ final class LockstepFailoverBenchmark {
         }
     }
 
-    /** Runs until one fails. Says whether any succeeded. */
+    /**
+     * Starts a cluster and performs the remaining runs, stopping at the first failure. Returns
+     * whether any run succeeded.
+     */
     private boolean measureUntilFailure() {
         int runsBefore = runs.size();
         try (var testbed = LockstepTestbed.start("SYSTEM", plan.progress())) {
@@ -151,7 +155,7 @@ final class LockstepFailoverBenchmark {
                 verifyDisk(writer, testbed);
             }
         } catch (RuntimeException e) {
-            // This catches also what nobody thought of: an hour of figures shall not go with it.
+            // Even an unexpected exception must not discard an hour of results.
             failedRuns++;
             plan.progress().report("%s FAILED: %s".formatted(runLabel(), e));
         }
@@ -173,8 +177,8 @@ final class LockstepFailoverBenchmark {
     }
 
     /**
-     * Compares the disk with what was acknowledged. The guest remembers what it wrote, so it starts
-     * anew first: then it knows only what its disk holds.
+     * Checks that the disk contains all acknowledged writes. The guest is restarted first, so that
+     * it cannot reply from its cache.
      */
     private void verifyDisk(DiskWriteClient writer, LockstepTestbed testbed) {
         try {
@@ -193,8 +197,8 @@ final class LockstepFailoverBenchmark {
     }
 
     /**
-     * The VM's first server, once the VM has been in lockstep for a while with the journal led from
-     * where it shall be.
+     * Waits until lockstep is stable and the Raft leader is where this scenario requires it.
+     * Returns the primary server.
      */
     private String awaitStablePrimary(LockstepTestbed testbed) {
         for (int attempt = 0; attempt < MAX_LEADER_ATTEMPTS; attempt++) {
@@ -262,8 +266,8 @@ final class LockstepFailoverBenchmark {
     }
 
     /**
-     * When the winner opened the guest's output, by its own log: the arbiter hears of it later, and
-     * dates it by that.
+     * Returns when the new primary began to serve clients, according to its log. The time in the
+     * failover report is too late, because it includes the delay of notifying the cluster.
      */
     private static Instant readServingTime(Lab lab, String newPrimary, Instant since) {
         try (var logLines = Files.lines(lab.log(newPrimary))) {
@@ -316,7 +320,7 @@ final class LockstepFailoverBenchmark {
         return duration.isNumber() ? OptionalDouble.of(duration.asDouble()) : OptionalDouble.empty();
     }
 
-    /** The first step that begins with these words; missing when none does. */
+    /** Returns a missing JSON node if no step matches. */
     private static JsonNode findStep(JsonNode report, String prefix) {
         for (var step : report.path("steps")) {
             if (step.path("what").asText().startsWith(prefix)) {

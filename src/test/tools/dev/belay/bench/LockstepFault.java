@@ -4,7 +4,10 @@ import dev.belay.lab.Lab;
 import java.time.Instant;
 import java.util.OptionalDouble;
 
-/** How the server is lost that a VM in lockstep runs on, or only its QEMU. */
+/**
+ * The faults that the benchmark injects into the primary server of a lockstep VM. Such a VM also
+ * runs on a secondary server, which then takes over.
+ */
 enum LockstepFault {
     QEMU_KILLED("primary's QEMU killed", Targets.DETECTED_IMMEDIATELY) {
         @Override
@@ -15,7 +18,7 @@ enum LockstepFault {
             return faultTime;
         }
     },
-    /** The server's kernel lives, and refuses connections. */
+    /** The server's kernel keeps running and refuses connections. */
     ALL_PROCESSES_KILLED("all processes of the primary's server killed", Targets.DETECTED_IMMEDIATELY) {
         @Override
         Instant inject(LockstepTestbed testbed, String primary) {
@@ -28,7 +31,7 @@ enum LockstepFault {
             return testbed.lab().kill(primary);
         }
     },
-    /** The server lives, and so does its half of the VM, but nobody hears it. */
+    /** The server is cut off from the cluster network, but keeps running the VM. */
     NETWORK_PARTITION("cluster network of the primary's server cut", Targets.DETECTED_BY_TIMEOUT) {
         @Override
         Instant inject(LockstepTestbed testbed, String primary) {
@@ -43,7 +46,7 @@ enum LockstepFault {
             super.recover(lab, server);
         }
     },
-    /** All that runs on the server stops, and goes on later. */
+    /** All processes on the server are suspended, and resume later. */
     SERVER_PAUSED("the primary's server paused", Targets.DETECTED_BY_TIMEOUT) {
         @Override
         Instant inject(LockstepTestbed testbed, String primary) {
@@ -60,18 +63,19 @@ enum LockstepFault {
     };
 
     /**
-     * The longest times that are wanted, in ms, for the medians and for the 99th percentile of
-     * Belay's own share.
-     *
-     * @param takeover the time until the other one's output is open
-     * @param newConnection the time until a fresh connection is answered
-     * @param openConnection the longest wait on a connection held open
+     * Performance targets, as upper limits in milliseconds.
+     * @param takeover the median time until the secondary serves clients
+     * @param newConnection the median time until a new connection gets a reply
+     * @param openConnection the median of each run's longest wait on an existing connection
+     * @param takeoverP99 the 99th percentile of the takeover time
      */
     record Targets(double takeover, double newConnection, double openConnection, OptionalDouble takeoverP99) {
-        /** These hold when the loss tells of itself, by what the kernel closes and refuses. */
+        /**
+         * The targets for faults that close connections, so that no timeout is needed to detect
+         * them.
+         */
         private static final Targets DETECTED_IMMEDIATELY = new Targets(60, 100, 260, OptionalDouble.of(200));
 
-        /** These hold when nothing tells of the loss but that nothing comes any more. */
         private static final Targets DETECTED_BY_TIMEOUT = new Targets(1000, 1000, 1000, OptionalDouble.empty());
 
         Targets plus(double extraMillis) {
@@ -99,10 +103,10 @@ enum LockstepFault {
         return this != QEMU_KILLED;
     }
 
-    /** Returns a time not after the fault. */
+    /** Injects the fault, and returns the time just before it took effect. */
     abstract Instant inject(LockstepTestbed testbed, String primary);
 
-    /** Gives the server back; does not wait till it is ready. */
+    /** Undoes the fault without waiting for the server to become ready. */
     void recover(Lab lab, String server) {
         lab.start(server);
     }

@@ -9,7 +9,10 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
-/** A lab of two servers and a witness, with a VM that can run on both of them. */
+/**
+ * A benchmark cluster on this machine, with two servers, a witness (a node that only votes) and one
+ * VM. The VM can run in lockstep, which means on a primary and a secondary server at once.
+ */
 final class LockstepTestbed implements AutoCloseable {
     static final Duration TIMEOUT = Duration.ofSeconds(120);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
@@ -25,8 +28,8 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     /**
-     * Brings up a lab and a VM that is to run at this level, with a mirrored disk. It may not have
-     * got there yet.
+     * Starts a cluster and a VM with a mirrored disk. This method does not wait until the VM
+     * reaches the given protection level.
      */
     static LockstepTestbed start(String level, LabOptions.ProgressListener progress) {
         return start(level, TestVm.Disk.MIRRORED, progress);
@@ -39,7 +42,9 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     /**
-     * @param vm creates the VM, named {@link RestartTestbed#VM}, and returns its address
+     * Starts a cluster with a custom VM.
+     * @param vm a function that creates a VM named {@link RestartTestbed#VM} and returns its IP
+     * address
      */
     static LockstepTestbed start(Function<Lab, String> vm) {
         var lab = Lab.up(RestartTestbed.options());
@@ -55,7 +60,6 @@ final class LockstepTestbed implements AutoCloseable {
         return lab;
     }
 
-    /** The guest's address. */
     String guestAddress() {
         return guestAddress;
     }
@@ -73,7 +77,10 @@ final class LockstepTestbed implements AutoCloseable {
         return vmJson().path("primary").asText();
     }
 
-    /** The report of the VM's newest failover; missing when there was none. */
+    /**
+     * Returns the report of the latest failover, or a missing JSON node if the VM has never failed
+     * over.
+     */
     JsonNode latestFailoverReport() {
         var reports = lab.get(VM_PATH + "/failovers").orElseThrow();
         return reports.path(reports.size() - 1);
@@ -96,8 +103,8 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     /**
-     * Waits for lockstep with this server as the first. One that was away may still tell an older
-     * state.
+     * Waits until the VM is in lockstep and its primary is on the given server. Checking the state
+     * alone is not enough, because a node that was down may report a stale state.
      */
     void awaitLockstepOn(String server) {
         await(
@@ -118,8 +125,8 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     /**
-     * Has the journal led from the server that the VM runs on, in lockstep. Belay moves the
-     * leadership away from there, but not before it has seen a better voter for ten seconds.
+     * Makes the VM's primary server the Raft leader. The server keeps that role for at least ten
+     * seconds before Belay moves it to another node.
      */
     void makePrimaryRaftLeader() {
         for (int attempts = 0; !isPrimaryRaftLeader(); attempts++) {
@@ -145,13 +152,12 @@ final class LockstepTestbed implements AutoCloseable {
         await("the other server to take over", () -> !primary().equals(oldPrimary));
     }
 
-    /** Raises the VM onto two servers, whatever its guest does meanwhile. */
     void enterLockstep() {
         setProtectionLevel("system");
         awaitLockstep();
     }
 
-    /** Lowers the VM onto one server, and waits until the other copy is gone. */
+    /** Leaves lockstep and waits until the secondary has terminated. */
     void leaveLockstep() {
         setProtectionLevel("restart");
         await(
@@ -162,7 +168,7 @@ final class LockstepTestbed implements AutoCloseable {
                                 && lab.qemus(RestartTestbed.VM).size() == 1);
     }
 
-    /** Kills the guest on one server and boots it anew, so that it reads its disk. */
+    /** Leaves lockstep and power-cycles the guest, so that it rereads its disk. */
     void restartGuest() {
         leaveLockstep();
         lab.post(VM_PATH + "/stop?kill=true");
@@ -171,7 +177,9 @@ final class LockstepTestbed implements AutoCloseable {
         lab.awaitGuest(guestAddress, TIMEOUT);
     }
 
-    /** Asks for the level until the VM has it: asking again changes nothing. */
+    /**
+     * Sets the protection level, repeating the idempotent request until the VM reports that level.
+     */
     private void setProtectionLevel(String level) {
         await(
                 "the VM to be set to level " + level,
@@ -190,7 +198,7 @@ final class LockstepTestbed implements AutoCloseable {
                     return;
                 }
             } catch (LabException e) {
-                // No node takes questions at the moment; that is what is waited out.
+                // The API is temporarily unavailable, so keep polling.
                 lastError = "; last error: " + e.getMessage();
             }
             if (System.nanoTime() > deadline) {

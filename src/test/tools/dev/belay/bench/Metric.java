@@ -5,22 +5,14 @@ import java.util.Locale;
 import java.util.OptionalDouble;
 
 /**
- * What was measured, beside what is wanted.
- *
- * @param description was measured, in words
- * @param unit of all its numbers
- * @param values one for each run
- * @param medianTarget what the median shall not exceed; absent: reported only
- * @param p99Target what the 99th percentile shall not exceed; absent: reported only
+ * A quantity that a benchmark has measured. The optional targets are upper limits; a metric without
+ * targets is reported but cannot fail.
+ * @param values one value per run
  */
 public record Metric(
         String description, String unit, List<Double> values, OptionalDouble medianTarget, OptionalDouble p99Target) {
-    /**
-     * With fewer values than this, a 99th percentile would say nothing that the highest does not.
-     */
     static final int MIN_SAMPLES_TO_REPORT_P99 = 20;
 
-    /** The 99th percentile is judged only if there are so many values. */
     static final int MIN_SAMPLES_TO_CHECK_P99 = 50;
 
     public Metric {
@@ -35,7 +27,6 @@ public record Metric(
         return new Metric(description, unit, values, OptionalDouble.of(medianTarget), OptionalDouble.empty());
     }
 
-    /** The 99th percentile is judged as well, if there are enough values. */
     Metric withP99Target(OptionalDouble target) {
         return new Metric(description, unit, values, medianTarget, target);
     }
@@ -51,8 +42,7 @@ public record Metric(
     }
 
     /**
-     * The lowest value that 99 of 100 do not exceed. If there are fewer than 100 values, it is the
-     * highest.
+     * Returns the 99th percentile, which equals the maximum if there are fewer than 100 samples.
      */
     OptionalDouble p99() {
         return values.size() < MIN_SAMPLES_TO_REPORT_P99
@@ -72,7 +62,6 @@ public record Metric(
         return medianTarget.isEmpty() || median() <= medianTarget.getAsDouble();
     }
 
-    /** Whether the 99th percentile is low enough, or there are too few values to say. */
     boolean meetsP99Target() {
         return p99Target.isEmpty()
                 || values.size() < MIN_SAMPLES_TO_CHECK_P99

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.OptionalDouble;
 
-/** Figures for people and for programs. */
+/** Formats benchmark metrics as a table or as JSON. */
 final class MetricFormatter {
     private static final ObjectMapper JSON =
             Mappers.builder().enable(SerializationFeature.INDENT_OUTPUT).build();

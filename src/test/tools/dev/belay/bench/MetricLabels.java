@@ -5,7 +5,10 @@ import static java.util.Map.entry;
 import java.util.List;
 import java.util.Map;
 
-/** Table labels for measurements. Their released names identify them in JSON, and cannot change. */
+/**
+ * Turns metric names into readable table labels. The names keep their legacy wording, because they
+ * identify the metrics in the JSON output.
+ */
 final class MetricLabels {
     /** Replacements apply in this order. */
     private static final List<Map.Entry<String, String>> REPLACEMENTS =

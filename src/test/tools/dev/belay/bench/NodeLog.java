@@ -8,14 +8,20 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** What a node of the lab writes into its log, by the clock that it shares with the benchmark. */
+/**
+ * Parses a node's log. The node runs on this machine, so its timestamps are comparable with the
+ * benchmark's clock.
+ */
 final class NodeLog {
     private static final Pattern SERVING_LINE =
             Pattern.compile("(\\S+) INFO .* (\\S+) \\S+ on \\S+ is now serving clients");
 
     private NodeLog() {}
 
-    /** When the second copy of the VM was let out, its guest running; to the millisecond. */
+    /**
+     * Returns when this node took over the VM and began to serve its clients. Log lines before
+     * {@code since} are ignored.
+     */
     static Optional<Instant> findServingTime(Stream<String> lines, String vm, Instant since) {
         return lines.map(SERVING_LINE::matcher)
                 .filter(matcher -> matcher.matches() && matcher.group(2).equals(vm))

@@ -6,10 +6,14 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What a VM notices when one process dies. */
+/**
+ * Measures recovery from two kinds of crash: that of a VM's QEMU process, and that of the Belay
+ * node process on the VM's server.
+ */
 final class ProcessCrashBenchmark {
     /**
-     * Longer than any lease lasts: a VM that is undisturbed for so long has had its lease renewed.
+     * Longer than a server's lease (its permission to run VMs). A VM that survives this long shows
+     * that the restarted node renewed the lease.
      */
     private static final Duration OBSERVATION_TIME = Duration.ofMillis(4500);
 
@@ -19,14 +23,15 @@ final class ProcessCrashBenchmark {
         var restartMillis = new ArrayList<Double>();
         try (var testbed = RestartTestbed.start(RestartTestbed.options(), plan.progress())) {
             for (int run = 1; run <= plan.runs(); run++) {
-                // Each run has a new VM, as one whose QEMU dies again and again is kept back.
+                // Each run uses a new VM, because repeated crashes trigger a restart backoff.
                 testbed.createVm();
                 testbed.awaitStable();
                 var oldQemu = testbed.qemu();
                 var killedAt = Instant.now();
                 ProcessHandle.of(oldQemu.pid()).orElseThrow().destroyForcibly();
                 restartMillis.add(testbed.millisUntilReplaced(oldQemu, killedAt));
-                // Between the script that starts it and QEMU itself a process has no name.
+                // Wait before looking up the new process. The lookup could miss it while its
+                // launcher script executes QEMU.
                 testbed.awaitStable();
                 var newServer = testbed.qemu().node();
                 if (!newServer.equals(oldQemu.node())) {

@@ -13,25 +13,29 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
- * A lab of two servers and a witness to measure in, with one VM. The VM has a disk and a NIC but
- * nothing to boot, so that its guest takes no time from the nodes: the machine is small.
+ * A benchmark cluster on this machine, with two servers, a witness (a node that only votes) and one
+ * VM. The VM has a disk and a NIC but no operating system, so that it takes no CPU time from the
+ * nodes.
  */
 final class RestartTestbed implements AutoCloseable {
     static final String VM = "bench";
     private static final String LAB_NAME = "bench";
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    /** The failure detectors learn from what they hear, so they are given something to hear. */
+    /** Gives the adaptive failure detectors time to collect heartbeats. */
     private static final Duration SETTLE_TIME = Duration.ofSeconds(3);
 
-    /** This is fine enough, as the kernel tells when a process started. */
+    /**
+     * This interval does not limit the precision of the results, because process start times come
+     * from the kernel.
+     */
     private static final Duration POLL_INTERVAL = Duration.ofMillis(40);
 
     private static final int MAX_LEADER_ATTEMPTS = 12;
 
     /**
-     * Servers that are killed over and over are to be used over and over, without quarantine; and a
-     * fence agent, if there is one, does not wait for a lease.
+     * The first setting lets a server run VMs again right after repeated failures. The second lets
+     * a fence agent power off an unresponsive server before that server's lease expires.
      */
     private static final String SETTINGS =
             "belay { calm.cool-down = 1s, fencing.after-silence = 1s }";
@@ -62,7 +66,6 @@ final class RestartTestbed implements AutoCloseable {
         lab.down();
     }
 
-    /** Creates the VM and waits till it runs. */
     void createVm() {
         lab.createVm(TestVm.of(VM).withoutGuest());
         awaitRunning();
@@ -89,7 +92,7 @@ final class RestartTestbed implements AutoCloseable {
                                 && lab.qemus(VM).size() == 1);
     }
 
-    /** Waits till everything is as if nothing had ever happened. */
+    /** Waits until the cluster and the VM have fully recovered. */
     void awaitStable() {
         lab.awaitReady(TIMEOUT);
         awaitRunning();
@@ -97,7 +100,6 @@ final class RestartTestbed implements AutoCloseable {
         awaitRunning();
     }
 
-    /** The VM's only QEMU. */
     Lab.Qemu qemu() {
         var processes = lab.qemus(VM);
         if (processes.size() != 1) {
@@ -106,7 +108,7 @@ final class RestartTestbed implements AutoCloseable {
         return processes.getFirst();
     }
 
-    /** Waits for another QEMU than that one, and says how many ms after the fault it started. */
+    /** Waits for a new QEMU process, and returns the time from the fault to its start. */
     double millisUntilReplaced(Lab.Qemu oldQemu, Instant faultTime) {
         var startedAt =
                 awaitValue(
@@ -124,8 +126,8 @@ final class RestartTestbed implements AutoCloseable {
     }
 
     /**
-     * Makes a server the journal's leader and the oldest member of the cluster, which is where the
-     * shards' coordinator is: the processes of all others are killed in turn until it is so.
+     * Restarts the other nodes until the server is both the Raft leader and the oldest cluster
+     * member. The oldest member hosts Pekko's shard coordinator.
      */
     void makeLeader(String server) {
         var otherNodes = lab.nodes().stream().filter(node -> !node.equals(server)).toList();
@@ -169,7 +171,7 @@ final class RestartTestbed implements AutoCloseable {
                     return value.get();
                 }
             } catch (LabException e) {
-                // No node takes questions at the moment; that is what is waited out.
+                // The API is temporarily unavailable, so keep polling.
                 lastError = "; last error: " + e.getMessage();
             }
             sleep(POLL_INTERVAL);

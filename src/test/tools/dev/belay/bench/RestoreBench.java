@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code belay bench restore}. */
+/** The command {@code belay bench restore}, which measures backup and restore times. */
 @Command(
         name = "restore",
         mixinStandardHelpOptions = true,
@@ -44,7 +44,7 @@ final class RestoreBench implements Callable<Integer> {
         try (var lab = Lab.up(LabOptions.of("restorebench", 2, 1).boundToThisProcess())) {
             var diskCopyDirectory = lab.disksDirectory(lab.servers().getFirst()).resolve("legs");
             var target = Files.createDirectories(lab.sharedDirectory().resolve("backups"));
-            // A mirror would share this machine's disk.
+            // Prevent mirroring, which would compete for the same physical disk.
             runBelay(lab, "server", "maintenance", lab.servers().getLast());
             var spec =
                     Files.writeString(
@@ -81,7 +81,7 @@ final class RestoreBench implements Callable<Integer> {
         var image = backup.resolve("root.qcow2");
         var baselineOutput = diskCopyDirectory.resolveSibling("baseline.raw");
         evictFromPageCache(image);
-        // A restore is durable when it ends, so the baseline is flushed, too.
+        // Use a cache mode that flushes at the end, because a restore also flushes its data.
         double baselineSeconds =
                 ImportBench.measureSeconds(() ->
                         ImportBench.runQemuImg(
@@ -106,7 +106,8 @@ final class RestoreBench implements Callable<Integer> {
     }
 
     /**
-     * Repeats the disk's first GiB in the backup, which is quicker than a real one of that size.
+     * Replaces the backup's image with repeated copies of the disk's first GiB. This is faster than
+     * filling the whole disk and backing it up.
      */
     private void enlargeBackup(Path backup, Path disk) throws IOException {
         try (var file = new RandomAccessFile(disk.toFile(), "rw")) {
@@ -150,7 +151,6 @@ final class RestoreBench implements Callable<Integer> {
         }
     }
 
-    /** Removes a file from the page cache. */
     private static void evictFromPageCache(Path file) {
         run(List.of("dd", "if=" + file, "iflag=nocache", "count=0"));
     }

@@ -14,11 +14,11 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The heap of a node while all its VMs resync at once, by comparing sparse disks of 64 GiB. Each
- * figure is that of the server with the larger one.
- *
- * @param idleMib after a full collection, before the resyncs
- * @param peakMib before any collection during the resyncs, so it includes garbage
+ * Measures the nodes' heap usage while the disk mirrors of many VMs are resynchronized at once.
+ * Each resync compares the checksums of two sparse 64 GiB disk copies. The heap values come from
+ * whichever server used more.
+ * @param idleMib the usage after a full garbage collection, before the resyncs
+ * @param peakMib the highest usage during the resyncs, including garbage
  */
 record ResyncHeap(int vms, int idleMib, int peakMib, double seconds) {
     private static final long DISK_MIB = 64 * 1024;
@@ -85,7 +85,10 @@ record ResyncHeap(int vms, int idleMib, int peakMib, double seconds) {
         }
     }
 
-    /** A copy of unknown age has to be compared. */
+    /**
+     * Creates a disk copy that has no record of its last sync, so that Belay must compare
+     * checksums.
+     */
     private static void createStaleCopy(Path disk) throws IOException {
         Files.createDirectories(disk.getParent());
         Files.deleteIfExists(disk.resolveSibling("base.json"));

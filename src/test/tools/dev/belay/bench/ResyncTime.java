@@ -23,10 +23,11 @@ import java.util.Optional;
 import java.util.Random;
 
 /**
- * The time back to PROTECTED after a power cut in a lab, with a guest that has just written.
- *
- * @param seconds from power-on, including the node's start
- * @param syncSeconds the part in which the disks were syncing
+ * Measures how long it takes to bring a VM's disk mirror up to date after one of its two servers
+ * has lost power.
+ * @param server the server that lost power: "primary" ran the VM, and "secondary" stored the mirror
+ * @param seconds the time from power-on until the mirror is up to date, including node startup
+ * @param syncSeconds the part of that time spent syncing disks
  */
 record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
     private static final String VM_PATH = "/api/v1/vms/" + RestartTestbed.VM;
@@ -71,7 +72,10 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         return spec;
     }
 
-    /** Writes both copies directly, because an emulated guest would take far longer. */
+    /**
+     * Fills the disk files on both servers directly, because writing through an emulated guest
+     * would take far longer.
+     */
     private static void fill(LockstepTestbed testbed, int gib) throws IOException {
         var bytes = new byte[4 << 20];
         new Random(1).nextBytes(bytes);
@@ -131,7 +135,10 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         return new ResyncTime(role, gib, (now - poweredOnNanos) / 1e9, (now - syncStartNanos) / 1e9);
     }
 
-    /** A node that has just started may still report the state from before the cut. */
+    /**
+     * Returns the VM's status unless it is stale. A node that has just started may still report the
+     * state from before the power cut.
+     */
     private static Optional<JsonNode> currentVmStatus(LockstepTestbed testbed) {
         return testbed.lab().get(VM_PATH).filter(vm -> vm.path("current").asBoolean());
     }

@@ -12,7 +12,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code belay bench scale}. */
+/**
+ * The command {@code belay bench scale}, which measures how resource usage and response times grow
+ * with the number of VMs.
+ */
 @Command(
         name = "scale",
         mixinStandardHelpOptions = true,

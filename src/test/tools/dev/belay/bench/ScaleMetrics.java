@@ -6,9 +6,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.ToDoubleFunction;
 
-/** Puts beside each figure what it may be at most: it may grow as the number of VMs does. */
+/**
+ * Converts the results of {@link ScaleBench} into metrics. Most targets require a value to grow at
+ * most linearly with the number of VMs. {@link MetricLabels} rewords the metric names for display.
+ */
 final class ScaleMetrics {
-    /** How long the VMs of a dead server may wait for a decision. */
+    /** The time allowed for choosing new servers for all VMs of a failed server. */
     private static final double PLACEMENT_TARGET_MILLIS = 1000;
 
     private record MetricDefinition(String description, String unit, ToDoubleFunction<Costs> value) {}
@@ -24,9 +27,7 @@ final class ScaleMetrics {
 
     private ScaleMetrics() {}
 
-    /**
-     * @param results the fewest VMs first
-     */
+    /** Returns the metrics. The results must be in ascending order of VM count. */
     static List<Metric> of(List<Costs> results) {
         var metrics = new ArrayList<Metric>();
         for (var definition : DEFINITIONS) {
@@ -48,7 +49,7 @@ final class ScaleMetrics {
                 }
             }
         }
-        // How long one creation takes does not depend on how many VMs there are, so it has no bar.
+        // Creation time is independent of the VM count, so it has no growth target.
         for (var costs : results) {
             metrics.add(
                     Metric.of(

@@ -10,13 +10,19 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** How long a VM is away when its server is lost. */
+/**
+ * Measures how long a VM takes to restart elsewhere after its server fails. A fence agent shortens
+ * that time, because it powers the failed server off and the cluster need not wait for a timeout.
+ */
 final class ServerFailureBenchmark {
     private static final double ELECTION_ALLOWANCE_MILLIS = 1200;
 
     private ServerFailureBenchmark() {}
 
-    /** How the server is lost: all at once, or with its kernel left behind, which tells of it. */
+    /**
+     * How the server fails. If only its processes die, the kernel resets their connections, so
+     * peers detect the failure sooner.
+     */
     private enum FailureMode {
         POWER_CUT("power of its server cut") {
             @Override
@@ -81,8 +87,9 @@ final class ServerFailureBenchmark {
     }
 
     /**
-     * @param expectLeader whether the server is to lead the journal then. One that leads by chance may be
-     *     any member of the cluster, so its time counts for neither.
+     * Makes the VM's server fail once. The restart time is recorded only if the server had the
+     * expected Raft role. A server that became the leader by chance might not host Pekko's shard
+     * coordinator, so its time is not comparable with the other leader runs.
      */
     private static void measureRestart(
             RestartTestbed testbed,
@@ -108,11 +115,11 @@ final class ServerFailureBenchmark {
                                 failedServer,
                                 isLeader ? " (Raft leader)" : "",
                                 millis));
-        // The agent may have cut its power meanwhile: then it is off, else only its processes are.
+        // This also powers the server on if the fence agent has powered it off.
         testbed.lab().start(failedServer);
     }
 
-    /** Measures the loss as a user of the guest sees it, with the guest's boot and all. */
+    /** Measures the downtime that a client sees, including the guest's boot time. */
     static List<Metric> measureClientDowntime(Benchmark.Plan plan) {
         var downtimes = new ArrayList<Double>();
         try (var testbed = RestartTestbed.start(RestartTestbed.options(), plan.progress())) {

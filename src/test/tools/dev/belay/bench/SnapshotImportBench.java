@@ -7,7 +7,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 
-/** Compares the import of a disk that has an ESXi snapshot with that of its base alone. */
+/**
+ * Measures how much an ESXi snapshot slows down a disk import, by importing the same disk with and
+ * without a snapshot.
+ */
 final class SnapshotImportBench {
     private static final int CHANGED_PERCENT = 5;
 
@@ -25,7 +28,7 @@ final class SnapshotImportBench {
         var changes =
                 EsxiSnapshot.randomChanges(
                         new Random(1), size, size / EsxiSnapshot.BLOCK_BYTES * CHANGED_PERCENT / 100);
-        // A node's first import also loads its classes, which would flatter the ratio.
+        // Warm up first, because class loading slows down the first import.
         importer.measureSeconds(baseVmx, "warm-up");
         var rows = new ArrayList<List<String>>();
         for (var format : EsxiSnapshot.values()) {

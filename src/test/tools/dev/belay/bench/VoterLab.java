@@ -17,18 +17,18 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * The voters of a journal as processes, each in a network namespace of its own, on one switch.
- * Needs root. What is cut is dropped by the switch, so that neither end of a connection can tell.
+ * Runs a Raft group for benchmarks. Each voter is a {@link JournalVoter} process in its own network
+ * namespace, and a bridge connects them. To simulate a partition, the bridge silently drops
+ * packets. This class requires root.
  */
 final class VoterLab implements AutoCloseable {
-    /** A request of one of a voter's streams, with times in nanoseconds as of System.nanoTime(). */
+    /** A completed lease renewal or write. Times are in ns, based on {@link System#nanoTime}. */
     record Request(String voter, String operation, long sentAt, long latency, boolean ok) {}
 
     private static final int PORT = 7356;
 
     /**
-     * Gives a voter the weight that a lab gives its nodes: what else runs here must not look like a
-     * dead leader.
+     * Raises a voter's CPU priority, so that other load on the machine does not trigger elections.
      */
     private static final String RAISE_PRIORITY_SCRIPT =
             "echo -15 2>/dev/null >/proc/self/autogroup; exec \"$0\" \"$@\"";
@@ -126,7 +126,7 @@ final class VoterLab implements AutoCloseable {
                                 "-Xms64m",
                                 "-Xmx160m",
                                 "-XX:TieredStopAtLevel=1",
-                                // The log then tells who stood for election, and what came of it.
+                                // Logs election candidates and results.
                                 "-Dbelay.log.ratis=INFO",
                                 "-cp",
                                 System.getProperty(
@@ -175,7 +175,7 @@ final class VoterLab implements AutoCloseable {
     }
 
     private void recordLogLine(String name, String line) {
-        // Lines that say where in Ratis something was thrown tell little.
+        // Omit stack frames.
         if (!line.startsWith("\t")) {
             logLines.add(name + ": " + line);
         }
@@ -185,7 +185,6 @@ final class VoterLab implements AutoCloseable {
         return voterNames;
     }
 
-    /** The newest lines of the voters' logs. */
     List<String> recentLogLines() {
         var lines = List.copyOf(logLines);
         return lines.subList(Math.max(0, lines.size() - MAX_LOG_LINES), lines.size());
@@ -195,7 +194,7 @@ final class VoterLab implements AutoCloseable {
         return List.copyOf(requests);
     }
 
-    /** Waits until all voters run, agree on a leader, and answer as usual for a while. */
+    /** Waits until all voters agree on a leader and have responded promptly for a while. */
     String awaitStableLeader() {
         awaitTrue(
                 () ->
@@ -219,7 +218,8 @@ final class VoterLab implements AutoCloseable {
                         .filter(request -> request.voter().equals(voter))
                         .filter(request -> request.sentAt() + request.latency() > since)
                         .toList();
-        // There must be at least the answers of a third of that time, and none of them late.
+        // Require enough recent requests (a third of the expected number of renewals), and require
+        // that all succeeded promptly.
         return recentRequests.size() >= STABLE_PERIOD.toMillis() / 3 / JournalVoter.RENEW_INTERVAL.toMillis()
                 && recentRequests.stream().allMatch(request -> request.ok() && request.latency() < MAX_STABLE_LATENCY.toNanos());
     }
@@ -244,7 +244,7 @@ final class VoterLab implements AutoCloseable {
         }
     }
 
-    /** Ends the voter with SIGKILL: its kernel refuses and resets connections from then on. */
+    /** Sends SIGKILL, after which the kernel resets and refuses the voter's connections. */
     void kill(String name) {
         var process = processes.remove(name);
         if (process == null) {
@@ -258,7 +258,7 @@ final class VoterLab implements AutoCloseable {
         }
     }
 
-    /** Drops the voter's packets, both ways. */
+    /** Drops all packets to and from the voter. */
     void isolate(String name) {
         updateDropRules("add", name);
     }
@@ -288,10 +288,7 @@ final class VoterLab implements AutoCloseable {
         }
     }
 
-    /**
-     * Removes all that the lab has made. This also runs when this process is told to end, so that
-     * nothing is left behind.
-     */
+    /** Kills the voters and removes their namespaces. Also runs as a shutdown hook. */
     @Override
     public synchronized void close() {
         if (closed) {

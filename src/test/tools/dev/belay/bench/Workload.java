@@ -10,7 +10,10 @@ import dev.belay.programs.WebClient;
 import java.time.Duration;
 import java.util.List;
 
-/** What clients do with the real programs in a guest, again and again. */
+/**
+ * A kind of request that benchmark clients send repeatedly to an application in the guest, such as
+ * a web server or a database.
+ */
 enum Workload {
     HTTP("http", "HTTP, 20 bytes", List.of(1, 8), guest -> WebClient.http(guest, WebPage.SMALL)),
     HTTP_LARGE("http-100k", "HTTP, 100 KB", List.of(1), guest -> WebClient.http(guest, WebPage.LARGE)),
@@ -31,7 +34,6 @@ enum Workload {
     SCP("scp", "scp, 8 MB", List.of(1), CommandClient::copyBySsh),
     SMB("smb", "SMB, 8 MB", List.of(1), CommandClient::copyToShare);
 
-    /** Whoever types thinks between two keys. */
     private static final Duration TYPING_DELAY = Duration.ofMillis(100);
 
     private final String optionName;
@@ -46,7 +48,6 @@ enum Workload {
         this.connector = connector;
     }
 
-    /** The name for the command line. */
     String optionName() {
         return optionName;
     }
@@ -55,7 +56,7 @@ enum Workload {
         return description;
     }
 
-    /** How many clients do it at once: each number is measured. */
+    /** Returns the concurrency levels at which this workload is measured. */
     List<Integer> clientCounts() {
         return clientCounts;
     }
@@ -64,7 +65,7 @@ enum Workload {
         return connector;
     }
 
-    /** How long a client waits after a reply before it asks again. */
+    /** Returns how long a client waits between a reply and its next request. */
     Duration thinkTime() {
         return this == SSH_KEYSTROKE ? TYPING_DELAY : Duration.ZERO;
     }

@@ -12,7 +12,10 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code belay bench workload}. */
+/**
+ * The command {@code belay bench workload}. It measures real applications in a VM, with and without
+ * lockstep (running the VM on two servers at once).
+ */
 @Command(
         name = "workload",
         mixinStandardHelpOptions = true,

@@ -8,10 +8,11 @@ import java.util.OptionalDouble;
 import java.util.stream.Stream;
 
 /**
- * What real programs do at both levels, for people and for programs.
- *
- * @param otherMetrics what is no row of the table: the pause at rest, the guest's clock, the power cut
- * @param failures how much could not be measured
+ * Formats the results of {@link WorkloadBench} as a table or as JSON. The output labels each result
+ * with a protection level. At level RESTART, the VM runs on one server. At level SYSTEM, it runs in
+ * lockstep on two servers, and pauses for checkpoints that synchronize them.
+ * @param otherMetrics the results that belong to no workload
+ * @param failures the number of measurements that failed
  */
 record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
     private static final List<String> HEADER =
@@ -26,11 +27,9 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
                     "CLOCK LAG");
 
     /**
-     * What so many clients saw who did the same.
-     *
-     * @param standalone at level RESTART; empty: it was not measured
-     * @param lockstep at level SYSTEM
-     * @param clockLag how far the guest's clock was behind at the end of that
+     * The results for one workload and client count.
+     * @param standalone the result without lockstep, if that was measured
+     * @param clockLag how far the guest's clock was behind after the lockstep measurement
      */
     record Row(
             Workload workload,
@@ -47,7 +46,7 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
             return List.of(
                     MetricLabels.of(workload.description()),
                     String.valueOf(clients),
-                    // Whoever thinks between two questions sets the pace.
+                    // Throughput is meaningless if the client's think time limits it.
                     workload.thinkTime().isZero()
                             ? formatBothLevels(sample -> OptionalDouble.of(Metric.median(sample.perSecond())))
                             : "-",

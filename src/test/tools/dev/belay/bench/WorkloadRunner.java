@@ -16,29 +16,29 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What level SYSTEM costs the clients of real programs: the same guest, on one server and then on
- * two, which loses one of them at the end.
+ * Measures how much lockstep slows down real applications. In lockstep, a guest runs on a primary
+ * and a secondary server, and pauses for checkpoints that synchronize them. The benchmark measures
+ * the same guest first without lockstep and then with it. Finally, it cuts the primary's power.
  */
 final class WorkloadRunner {
     private static final Duration SETTLE_TIME = Duration.ofSeconds(2);
 
-    /** Belay finds the pace of checkpoints in this time. */
+    /** Long enough for Belay to tune the checkpoint interval. */
     private static final Duration IDLE_TIME = Duration.ofSeconds(10);
 
     private static final double PAUSE_TARGET_MILLIS = 15;
     private static final double SLOWDOWN_TARGET = 2;
     private static final double CLOCK_LAG_TARGET_MILLIS = 1000;
 
-    /** How many clients there are of either kind when a server loses its power ... */
+    /** The number of clients per service (web and database). */
     private static final int POWER_CUT_CLIENTS = 4;
 
-    /** ... and how long before and after it they are watched. */
+    /** How long the clients run before the power cut, and again after it. */
     private static final Duration OBSERVATION_TIME = Duration.ofSeconds(5);
 
     /**
-     * How much is measured.
-     *
-     * @param duration how long each measurement takes
+     * The parameters of a benchmark run.
+     * @param duration the duration of each measurement
      */
     record Plan(
             List<Workload> workloads,
@@ -65,7 +65,7 @@ final class WorkloadRunner {
         this.guest = guest;
     }
 
-    /** Measures all of the plan. What fails is told, and does not cost the others. */
+    /** Runs the plan. A failed step is reported and does not affect the other steps. */
     static WorkloadReport measure(Plan plan) {
         plan.progress().report("starting a lab and a Debian VM");
         var guests = new ArrayList<DebianGuest>();
@@ -78,7 +78,7 @@ final class WorkloadRunner {
             runner = new WorkloadRunner(plan, testbed, guests.getFirst());
             runner.measure();
         }
-        // After the lab is gone, so that its nodes take no CPU time.
+        // Measure the baseline after the cluster has stopped, so that its nodes take no CPU time.
         runner.runStep("bare QEMU", runner::measureBaseline);
         return new WorkloadReport(
                 List.copyOf(runner.rows), List.copyOf(runner.otherMetrics), runner.failures);
@@ -100,7 +100,10 @@ final class WorkloadRunner {
         }
     }
 
-    /** Puts the slowdown of each single-client workload next to that in bare QEMU's COLO. */
+    /**
+     * Repeats each single-client workload with QEMU's own lockstep (COLO), without Belay, and
+     * records both slowdowns.
+     */
     private void measureBaseline() throws IOException {
         plan.progress().report("--- baseline: bare QEMU");
         var singleClientRows =
@@ -149,7 +152,10 @@ final class WorkloadRunner {
         }
     }
 
-    /** By throughput, or by median latency where the client sets the pace. */
+    /**
+     * Returns the factor by which lockstep reduces throughput. If the client waits between
+     * requests, the factor is based on median latency instead.
+     */
     private static double slowdown(Workload workload, Sample standalone, Sample lockstep) {
         return workload.thinkTime().isZero()
                 ? Metric.median(standalone.perSecond()) / Metric.median(lockstep.perSecond())
@@ -235,7 +241,7 @@ final class WorkloadRunner {
                         CLOCK_LAG_TARGET_MILLIS));
     }
 
-    /** The first server loses its power while clients hold connections to the guest. */
+    /** Cuts power to the primary while clients hold connections to the guest. */
     private void measurePowerCut() throws IOException {
         testbed.awaitLockstep();
         var server = testbed.primary();
@@ -279,7 +285,6 @@ final class WorkloadRunner {
                 .sum();
     }
 
-    /** A figure that should be zero. */
     private static Metric errorCount(String description, long count) {
         return Metric.of("... " + description, "", List.of((double) count), 0);
     }

@@ -12,12 +12,13 @@ import java.util.Arrays;
 import java.util.Optional;
 
 /**
- * Asks the network over and over who has a guest's address, and notes how many say so. Copies in
- * lockstep share their memory and answer alike: only that there are two answers gives them away.
+ * Sends ARP probes for a guest's address and records the replies, to detect a VM that is active on
+ * two servers. The two replicas of a lockstep VM have identical memory and send identical replies,
+ * so only a duplicate reply reveals that both are active.
  *
- * <p>It asks as a machine does that looks whether an address is free, so nobody remembers it. Each
- * answer goes to a made-up address that is the question's number: a guest that stood still answers
- * many at once.
+ * <p>The probes have no sender IP address, so they do not affect ARP caches. Each probe encodes its
+ * sequence number in the sender's MAC address. Replies cannot be matched to probes by time, because
+ * a guest that was paused replies to many probes at once.
  */
 final class ArpProber implements AutoCloseable {
     private static final Duration PROBE_INTERVAL = Duration.ofMillis(100);
@@ -49,8 +50,8 @@ final class ArpProber implements AutoCloseable {
     }
 
     /**
-     * Watches the address of this guest; empty: it is in no network of this machine's, and one can
-     * ask only there.
+     * Starts probing the guest's address. Returns empty if this machine is not in the guest's
+     * subnet.
      */
     static Optional<ArpProber> start(HistoryRecorder recorder, Guest guest) throws IOException {
         var address = InetAddress.getByName(guest.address());
@@ -112,7 +113,6 @@ final class ArpProber implements AutoCloseable {
                         .array());
     }
 
-    /** The made-up address to which the answer to this question goes. */
     private static byte[] macForProbe(long id) {
         return new byte[] {0x02, (byte) 0xbe, 0x1a, (byte) (id >> 16), (byte) (id >> 8), (byte) id};
     }

@@ -21,7 +21,9 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code belay chaos}. */
+/**
+ * Implements {@code belay chaos}, which injects random faults and then checks the recorded history.
+ */
 @Command(
         name = "belay chaos",
         mixinStandardHelpOptions = true,
@@ -31,7 +33,6 @@ import picocli.CommandLine.Spec;
 public final class ChaosCommand implements Callable<Integer> {
     private static final int MAX_VIOLATIONS_SHOWN = 20;
 
-    /** The cluster in which things fail. */
     enum Environment {
         LAB,
         DOCKER
@@ -184,7 +185,7 @@ public final class ChaosCommand implements Callable<Integer> {
         var progress = new TimedProgress(System.err);
         progress.report("seed " + actualSeed);
         var plan = new ChaosRun.Plan(actualSeed, Duration.ofMinutes(minutes), outputDirectory, onlyFaults);
-        // A mistyped word is told at once, and not when the cluster is up.
+        // Reject unknown fault names before the cluster is started.
         var _ = plan.selectFaults(List.of(FaultKind.values()));
         var run = new ChaosRun(plan, () -> openCluster(progress), progress);
         try (var _ = RunPidFile.create(outputDirectory, run::stop)) {

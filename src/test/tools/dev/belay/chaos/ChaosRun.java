@@ -16,21 +16,31 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
 
-/** A run: clients of a cluster's VMs, faults by a seed, and the judge's verdict. */
+/**
+ * One chaos run. It starts clients for a cluster's VMs, injects a seeded sequence of faults,
+ * records everything in a history file, and then checks that history against Belay's guarantees.
+ */
 final class ChaosRun {
     static final String HISTORY_FILE = "history";
     private static final Duration PROTECTION_TIMEOUT = Duration.ofSeconds(120);
 
-    /** A guest that boots anew says nothing to whoever waits for the old one. */
+    /**
+     * The read timeout for a VM that reboots after a failure. It is short, because a rebooted guest
+     * never replies on its old connections.
+     */
     private static final Duration RESTART_READ_TIMEOUT = Duration.ofSeconds(10);
 
-    /** Longer than any failover that keeps connections. */
+    /**
+     * The read timeout for a lockstep VM, whose connections survive a failover. It is longer than
+     * any such failover.
+     */
     private static final Duration LOCKSTEP_READ_TIMEOUT = Duration.ofSeconds(60);
 
     /**
-     * @param duration how long faults are made; the end takes some minutes more
-     * @param directory gets the history and, if something is wrong, all logs
-     * @param onlyFaults the words of the faults that are made; empty: all that the cluster can have
+     * The parameters of a run.
+     * @param duration how long faults are injected; the final checks take a few more minutes
+     * @param directory where the history is written, along with all logs if the run fails
+     * @param onlyFaults the labels of the faults to inject, or empty for all supported faults
      */
     record Plan(long seed, Duration duration, Path directory, List<String> onlyFaults) {
         Plan(long seed, Duration duration, Path directory) {
@@ -38,9 +48,8 @@ final class ChaosRun {
         }
 
         /**
-         * Those kinds of a cluster's faults that are made.
-         *
-         * @throws LabException if a word is none of theirs
+         * Returns the supported faults that this plan includes.
+         * @throws LabException if the plan lists an unsupported fault
          */
         List<FaultKind> selectFaults(Collection<FaultKind> supported) {
             var labels = supported.stream().map(FaultKind::label).toList();
@@ -64,7 +73,7 @@ final class ChaosRun {
         }
     }
 
-    /** Brings the cluster up, or finds it. */
+    /** Starts a cluster, or connects to an existing one. */
     interface ClusterFactory {
         TargetCluster open() throws IOException;
     }
@@ -81,9 +90,8 @@ final class ChaosRun {
     }
 
     /**
-     * The history of the earlier run in this folder.
-     *
-     * @throws LabException if there is none
+     * Returns the history file of an earlier run.
+     * @throws LabException if the directory has none
      */
     static Path historyFile(Path directory) {
         var history = directory.resolve(HISTORY_FILE);
@@ -95,7 +103,7 @@ final class ChaosRun {
         return history;
     }
 
-    /** Ends the run early: mends what is broken, and judges what has been seen until now. */
+    /** Stops the run early. Active faults are undone, and the history so far is checked. */
     void stop() {
         waiter.stop();
     }
@@ -172,7 +180,8 @@ final class ChaosRun {
         }
 
         /**
-         * Refuses a guest that is not the test guest: a name that was mistyped is somebody's VM.
+         * Rejects a VM that does not run the test guest, because a mistyped VM name could disrupt a
+         * production VM.
          */
         private static void requireTestGuest(Guest guest) {
             if (!RecordingClient.isTestGuest(guest.address())) {
@@ -183,8 +192,8 @@ final class ChaosRun {
         }
 
         /**
-         * Reads what is on the disks. If that fails, it is a doubt, and the rest is judged all the
-         * same.
+         * Reads the guests' disks. A failure makes the result inconclusive, but the rest of the
+         * history is still checked.
          */
         private void readDisks(VmStatusPoller statusPoller) {
             try {
@@ -199,12 +208,14 @@ final class ChaosRun {
             for (var workload : Workload.values()) {
                 startClient(guest, workload, "outside", readTimeout);
             }
-            // Clients in the servers' own networks see copies that are cut off from all others.
+            // These clients run in each server's network namespace, so they can reach a VM on that
+            // server even during a partition.
             cluster.servers().forEach(server -> startClient(guest, Workload.LOOKS, server, readTimeout));
         }
 
         private void startClient(Guest guest, Workload workload, String location, Duration readTimeout) {
-            // The name is new in each run, as the disk also has the lines of earlier ones.
+            // Clients write their names to the guest's disk. The run ID distinguishes these lines
+            // from those of earlier runs.
             var name =
                     "%s-%s-%s-%s"
                             .formatted(
@@ -220,8 +231,8 @@ final class ChaosRun {
                             location,
                             workload,
                             readTimeout,
-                            // This is done each time, as a server comes back from a power cut with
-                            // a new namespace.
+                            // Reenter the namespace for every connection, because a power cut
+                            // replaces the server's namespace.
                             () -> location.equals("outside") || cluster.enterNetworkOf(location)));
         }
 

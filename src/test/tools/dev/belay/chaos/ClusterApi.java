@@ -11,9 +11,7 @@ import javax.net.ssl.SSLContext;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/**
- * A cluster's API for programs beside the command line. They take the same options as a command.
- */
+/** An API client for test tools. It takes the same connection options as the CLI. */
 public final class ClusterApi implements AutoCloseable {
     private final ApiClient client;
 
@@ -21,7 +19,7 @@ public final class ClusterApi implements AutoCloseable {
         this.client = client;
     }
 
-    /** The options by which a program is told of a cluster. */
+    /** The command-line options that select a cluster. */
     public static final class Options {
         @Option(
                 names = "--api",
@@ -40,8 +38,7 @@ public final class ClusterApi implements AutoCloseable {
 
         /**
          * Connects to the cluster.
-         *
-         * @throws RequestException if a file that was named cannot be read
+         * @throws RequestException if a token or certificate file cannot be read
          */
         public ClusterApi open() {
             boolean secure = nodes.stream().anyMatch(node -> "https".equals(node.getScheme()));
@@ -56,7 +53,7 @@ public final class ClusterApi implements AutoCloseable {
         return new ClusterApi(new ApiClient(nodes, token, sslContext));
     }
 
-    /** A request was refused, or nobody answers; the message says what to do about it. */
+    /** Thrown when a request is rejected or no node responds. The message includes a remedy. */
     public static final class RequestException extends RuntimeException {
         private RequestException(CliException cause) {
             super((cause.getMessage() + " " + cause.hint()).strip(), cause);
@@ -69,10 +66,9 @@ public final class ClusterApi implements AutoCloseable {
 
     /**
      * Reads a resource.
-     *
-     * @param path below {@code /api/v1}
-     * @return empty: there is no such thing
-     * @throws RequestException if it cannot be told
+     * @param path the path below {@code /api/v1}
+     * @return empty if the resource does not exist
+     * @throws RequestException if the request fails
      */
     public Optional<JsonNode> get(String path) {
         return execute(() -> client.find(path).map(ApiClient.Response::body));
@@ -80,8 +76,7 @@ public final class ClusterApi implements AutoCloseable {
 
     /**
      * Sends a request without a body.
-     *
-     * @throws RequestException if it is refused, or nobody takes it
+     * @throws RequestException if the request is rejected or no node responds
      */
     public JsonNode post(String path) {
         return execute(() -> client.sendWithoutBody("POST", path).body());
@@ -89,8 +84,7 @@ public final class ClusterApi implements AutoCloseable {
 
     /**
      * Sends a request with a JSON body.
-     *
-     * @throws RequestException if it is refused, or nobody takes it
+     * @throws RequestException if the request is rejected or no node responds
      */
     public JsonNode post(String path, JsonNode body) {
         return execute(() -> client.post(path, body).body());

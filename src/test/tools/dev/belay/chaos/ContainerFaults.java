@@ -4,22 +4,23 @@ import dev.belay.chaos.TargetCluster.Action;
 import dev.belay.lab.LabException;
 import java.util.Set;
 
-/** Faults of nodes that run in containers. */
+/** Injects faults into nodes that run in containers. */
 record ContainerFaults(Docker docker, RemoteShell shell) {
-    /** A container's name is this and its node's. */
+    /** A container's name is this prefix followed by the node name. */
     static final String NAME_PREFIX = "belay-";
 
-    /** The faults that containers can have beside those that scripts make. */
+    /** The faults that are injected through Docker. {@link MachineFaults} provides the rest. */
     static final Set<FaultKind> DOCKER_FAULTS = Set.of(FaultKind.POWER_LOSS, FaultKind.REBOOTED, FaultKind.SERVER_FROZEN);
 
-    /** Runs Docker's command, and returns what it printed. */
+    /** Runs a Docker command and returns its output. */
     interface Docker {
         String run(String... args);
     }
 
     /**
-     * The fence agent may kill the container while the fault lasts. That ends the fault, too, and
-     * nothing can reach the container to mend it.
+     * Injects a fault and returns its undo action. The cluster may fence (kill) the container while
+     * the fault is active, which also ends the fault. The undo action therefore checks the
+     * container's state first.
      */
     Action inject(FaultKind kind, String vm, String node) {
         var container = NAME_PREFIX + node;

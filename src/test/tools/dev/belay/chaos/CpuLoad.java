@@ -7,7 +7,7 @@ import java.util.ArrayList;
 
 /** Keeps every processor of this machine busy. */
 final class CpuLoad {
-    /** The load ends by itself after this time, should nobody be left to end it. */
+    /** Ensures that the busy loops end even if the chaos run crashes. */
     private static final String MAX_SECONDS = "60";
 
     private CpuLoad() {}
@@ -25,7 +25,7 @@ final class CpuLoad {
             processes.forEach(Process::destroy);
             throw new LabException("cannot generate CPU load", e);
         }
-        // The program passes the signal on to what it runs.
+        // {@code timeout} forwards SIGTERM to the busy loop.
         return () -> processes.forEach(Process::destroy);
     }
 }

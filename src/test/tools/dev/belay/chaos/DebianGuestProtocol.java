@@ -10,11 +10,11 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
 /**
- * What a guest with nginx and PostgreSQL speaks: an echo by HTTPS, transactions for lines, and the
- * boot's id by HTTP.
+ * The client protocol for a Debian guest with nginx and PostgreSQL. It sends echo requests over
+ * HTTPS, writes each line to disk as a database transaction, and reads the boot ID over HTTP.
  */
 record DebianGuestProtocol(DebianGuest guest) implements GuestProtocol {
-    /** A client in a network where the guest is not shall soon look again. */
+    /** Short, so that a client retries soon when the guest is unreachable. */
     private static final Duration BOOT_ID_TIMEOUT = Duration.ofSeconds(2);
 
     @Override

@@ -16,13 +16,14 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
- * Takes snapshots and backups, and reverts and grows disks. A refusal is a {@link LabException}.
+ * The disk operations of a chaos run: snapshot, backup, revert and resize. Each throws {@link
+ * LabException} if its request is rejected.
  */
 final class DiskActions {
     private static final Duration TIMEOUT = Duration.ofSeconds(45);
     private static final int GROWTH_MIB = 4;
 
-    /** The guest writes for this long what the revert has to discard. */
+    /** How long the guest writes between the snapshot and the revert. */
     private static final long REVERT_DELAY_MILLIS = 1500;
 
     private final Lab lab;
@@ -52,7 +53,10 @@ final class DiskActions {
                         .formatted(disk.path("name"), disk.path("sizeMiB").asInt() + GROWTH_MIB));
     }
 
-    /** Notes each stage, from which the judge knows which writes may and must be gone. */
+    /**
+     * Takes a snapshot and reverts to it. Each stage is recorded, so that the history check can
+     * tell writes that the revert discarded from writes that were lost.
+     */
     TargetCluster.Action revert(String vm) {
         if (!revertingVms.add(vm)) {
             throw new LabException(vm + " is already being reverted");
@@ -92,7 +96,7 @@ final class DiskActions {
         }
     }
 
-    /** Sends it only once, since a second revert would discard more. */
+    /** Sends a request without retrying, because a repeated revert would discard more writes. */
     private String send(String method, String path, String body) {
         var node = lab.get("/api/v1/overview").orElseThrow().path("node").asText();
         var request =

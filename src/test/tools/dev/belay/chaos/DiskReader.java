@@ -7,8 +7,9 @@ import java.io.IOException;
 import java.time.Duration;
 
 /**
- * At the end, notes what is on each copy of each VM's disk. For that each server in turn is off, or
- * empty, and the VMs are killed and boot elsewhere: what a guest only remembers does not count.
+ * Records the contents of every disk copy at the end of a chaos run. The servers are taken out of
+ * service one at a time, which forces each VM onto its other copy. The VM is killed and restarted
+ * before it is read, so that cached data is not mistaken for data on disk.
  */
 final class DiskReader {
     private static final Duration TIMEOUT = Duration.ofSeconds(120);
@@ -49,7 +50,7 @@ final class DiskReader {
         }
     }
 
-    /** All guests are started anew before the first one is read, so that they boot side by side. */
+    /** Restarts all guests before reading any, so that they boot in parallel. */
     private void restartAndReadDisks(String excludedServer) {
         cluster.guests().forEach(guest -> restart(guest, excludedServer));
         cluster.guests().forEach(guest -> readDisk(guest, excludedServer));
@@ -79,13 +80,17 @@ final class DiskReader {
         }
     }
 
-    /** Notes how many lines the disk has before the run, as none of them is one of the run's. */
+    /**
+     * Records the number of lines that earlier runs wrote to the guest's disk, so that the history
+     * check ignores them.
+     */
     static void recordInitialLineCount(HistoryRecorder recorder, Guest guest) {
         try {
             var lines = guest.protocol().lineCount(guest.address());
             recorder.record("disk", "had", "vm", guest.name(), "lines", lines);
         } catch (IOException e) {
-            // The guest has none, then: whatever is read there later was never sent.
+            // Assume an empty disk. The history check will then flag any older lines, because no
+            // client of this run wrote them.
         }
     }
 
@@ -135,7 +140,7 @@ final class DiskReader {
         try {
             var _ =
                     guest.protocol()
-                            .lineCount(guest.address()); // There is nothing to note until it answers.
+                            .lineCount(guest.address()); // Fails until the guest responds.
             recorder.record("disk", "file", "vm", vm, "from", server);
             guest.protocol()
                     .readLines(

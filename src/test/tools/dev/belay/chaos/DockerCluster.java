@@ -22,7 +22,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
-/** The cluster of {@code deployment/docker/compose.yaml}, brought up for this, with three VMs. */
+/** Runs chaos tests against the containers in {@code deployment/docker/compose.yaml}. */
 final class DockerCluster implements TargetCluster {
     private static final Duration TIMEOUT = Duration.ofSeconds(180);
 
@@ -31,8 +31,8 @@ final class DockerCluster implements TargetCluster {
     private static final String CONTAINER_PREFIX = ContainerFaults.NAME_PREFIX;
 
     /**
-     * The way into the containers is from this machine: what runs in them may do less than root
-     * there.
+     * Runs scripts through nsenter, because {@code docker exec} would limit them to the container's
+     * privileges.
      */
     private static final RemoteShell SHELL =
             new RemoteShell(
@@ -44,7 +44,7 @@ final class DockerCluster implements TargetCluster {
                                     + "$0) --mount --net --pid bash -s",
                             "{}"));
 
-    /** The VMs, one for each level. */
+    /** One VM for each protection level. */
     private enum Vm {
         RESTART("plain", "restart", 101),
         COMPONENT("parts", "component", 102),
@@ -83,7 +83,10 @@ final class DockerCluster implements TargetCluster {
     private final DockerCompose compose;
     private final ExistingCluster delegate;
 
-    /** The first process of each server's container, as clients ask for it all the time. */
+    /**
+     * The init process of each server's container. It is cached, because clients enter its network
+     * namespace for every connection.
+     */
     private final Map<String, ProcessHandle> initProcesses = new ConcurrentHashMap<>();
 
     private DockerCluster(DockerCompose compose, ExistingCluster delegate) {
@@ -92,7 +95,8 @@ final class DockerCluster implements TargetCluster {
     }
 
     /**
-     * @throws LabException if there is one already, or it does not get ready
+     * Starts the containers and creates the VMs.
+     * @throws LabException if Belay containers already exist, or the cluster does not become ready
      */
     static DockerCluster start(ProgressListener progress) {
         if (!docker("ps", "--all", "--quiet", "--filter", "name=^/" + CONTAINER_PREFIX).isBlank()) {
@@ -132,7 +136,7 @@ final class DockerCluster implements TargetCluster {
                 URI.create("https://10.94.0.13:7350"));
     }
 
-    /** Trusts the nodes' self-signed certificates. */
+    /** Returns a context that trusts the nodes' self-signed certificates. */
     private static SSLContext sslContext() {
         var certificates =
                 NODES.stream()
@@ -222,7 +226,6 @@ final class DockerCluster implements TargetCluster {
         return new ContainerFaults(DockerCluster::docker, SHELL).inject(kind, vm, node);
     }
 
-    /** Starts all containers, also those that the others have fenced. */
     @Override
     public void startAll() {
         NODES.forEach(node -> docker("start", CONTAINER_PREFIX + node));
@@ -250,7 +253,7 @@ final class DockerCluster implements TargetCluster {
 
     private static @Nullable ProcessHandle findInitProcess(String server) {
         var pid = docker("inspect", "--format", "{{.State.Pid}}", CONTAINER_PREFIX + server).strip();
-        // The number is 0 while the container does not run.
+        // The PID is 0 while the container is stopped.
         return pid.equals("0") ? null : ProcessHandle.of(Long.parseLong(pid)).orElse(null);
     }
 

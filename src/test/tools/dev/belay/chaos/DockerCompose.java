@@ -6,26 +6,26 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * Docker Compose, for Belay's compose file.
- *
- * @param commandPrefix the words that begin its commands
- */
+/** Runs Docker Compose with Belay's compose file. */
 record DockerCompose(List<String> commandPrefix) {
     static final String FILE =
             Path.of(System.getProperty("belay.root", "."), "deployment/docker/compose.yaml")
                     .toString();
 
-    /** This is more than the compose file allows a server for its goodbye. */
+    /**
+     * Exceeds the {@code stop_grace_period} in the compose file, so that stopping a server does not
+     * time out.
+     */
     static final Duration TIMEOUT = Duration.ofMinutes(5);
 
-    /** Some systems have it as a part of Docker, others as a program of its own. */
+    /** Finds Compose, which is either a Docker plugin or a standalone program. */
     static DockerCompose find() {
         return firstAvailable(List.of(List.of("docker", "compose"), List.of("docker-compose")));
     }
 
     /**
-     * @throws LabException if none of these programs runs, or is new enough
+     * Returns the first candidate command that works.
+     * @throws LabException if no candidate is Compose version 2 or later
      */
     static DockerCompose firstAvailable(List<List<String>> candidates) {
         return candidates.stream()
@@ -38,7 +38,7 @@ record DockerCompose(List<String> commandPrefix) {
 
     private boolean isAvailable() {
         try {
-            // Version 1 cannot read the file.
+            // Compose version 1 cannot read the compose file.
             return !call(List.of("version", "--short")).startsWith("1.");
         } catch (LabException e) {
             return false;
@@ -46,7 +46,8 @@ record DockerCompose(List<String> commandPrefix) {
     }
 
     void run(String... args) {
-        // The project has volumes of its own: those of a cluster that is down are somebody's.
+        // Use a separate project name, so that cleanup cannot delete the volumes of the user's own
+        // cluster.
         var allArgs = new ArrayList<>(List.of("--project-name", "belay-chaos", "--file", FILE));
         allArgs.addAll(List.of(args));
         call(allArgs);

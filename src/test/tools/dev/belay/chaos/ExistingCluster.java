@@ -11,8 +11,8 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * A cluster that is there already, and in use. Only the named VMs get orders; servers are hit only
- * if they are named, and while nothing else runs on them.
+ * Runs chaos tests against a user's own cluster. Only the VMs and servers in the {@link Scope} are
+ * disrupted. A server is skipped while it runs any VM outside the scope.
  */
 final class ExistingCluster implements TargetCluster {
     private static final String API_PREFIX = "/api/v1";
@@ -25,9 +25,8 @@ final class ExistingCluster implements TargetCluster {
                     FaultKind.SWITCHOVER);
 
     /**
-     * @param vms the only VMs that are touched
-     * @param servers servers that things may be done to
-     * @param shell runs scripts on the machines; empty: they are left alone
+     * The VMs and servers that the user allows the run to disrupt.
+     * @param shell runs scripts on the servers; if empty, only the API is used
      */
     record Scope(List<String> vms, List<String> servers, Optional<RemoteShell> shell) {
         Scope {
@@ -40,7 +39,7 @@ final class ExistingCluster implements TargetCluster {
     private final Scope scope;
     private final List<Guest> guests;
 
-    /** The node that something is done to now; empty: none. */
+    /** The node with an active fault, or an empty string. */
     private final AtomicReference<String> reservedNode = new AtomicReference<>("");
 
     private ExistingCluster(ClusterApi api, Scope scope, List<Guest> guests) {
@@ -50,7 +49,8 @@ final class ExistingCluster implements TargetCluster {
     }
 
     /**
-     * @throws LabException if one of the names is unknown, or a VM has no address
+     * Looks up the listed VMs and servers.
+     * @throws LabException if a name is unknown or a VM has no address
      */
     static ExistingCluster of(ClusterApi api, Scope scope) {
         var guests = new ArrayList<Guest>();
@@ -129,8 +129,8 @@ final class ExistingCluster implements TargetCluster {
     }
 
     /**
-     * Allows only one node at a time to be hit, and only while all others are there: the cluster
-     * bears the loss of one.
+     * Reserves the node for a fault. The cluster tolerates only one failure, so all servers must be
+     * up and no other node may be reserved.
      */
     @Override
     public void reserve(String node) {
@@ -164,7 +164,10 @@ final class ExistingCluster implements TargetCluster {
         }
     }
 
-    /** Ends a quarantine, too: what was done to the node says nothing about it. */
+    /**
+     * Releases the node and lifts its quarantine, if any. The cluster quarantines nodes that fail
+     * repeatedly, but these failures were injected.
+     */
     @Override
     public void release(String node) {
         post(API_PREFIX + "/servers/" + node + "/release");
@@ -203,7 +206,7 @@ final class ExistingCluster implements TargetCluster {
 
     @Override
     public void startAll() {
-        // Nothing here takes anybody's power.
+        // No supported fault powers off a node.
     }
 
     @Override

@@ -21,8 +21,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Tells why a promise was broken, for people: one file with all that happened in its order, what
- * was done to the cluster, what it said of its VMs, what clients lost, and what each node logged.
+ * Writes a timeline for diagnosing a failed chaos run. It merges the injected faults, VM status
+ * changes, lost connections, violations and node logs into one file.
  */
 final class FailureTimeline {
     static final String FILE_NAME = "chronicle";
@@ -30,27 +30,24 @@ final class FailureTimeline {
     private static final DateTimeFormatter TIME_FORMAT =
             DateTimeFormatter.ofPattern("HH:mm:ss.SSS").withZone(ZoneId.systemDefault());
 
-    /** A line of a stack trace begins so. They are left out, as the node's own log has them. */
+    /** The timeline omits stack frames. They can be found in the node's own log. */
     private static final String STACK_FRAME_PREFIX = "\tat ";
 
     private static final Pattern CLOCK_FAULT = Pattern.compile("kind=clock-(ahead|behind) on=(\\S+)");
 
-    /** Lines of the history with these words are told as they stand. */
     private static final Set<String> VERBATIM_EVENTS =
             Set.of("begin", "on", "off", "refused", "stuck", "lost");
 
     private record Entry(Instant at, String source, String text) {}
 
-    /** A span in which a node's clock was wrong. */
+    /** A period in which a node's clock was shifted. */
     private record ClockShift(String node, Duration offset, Instant from, Instant to) {}
 
     private final List<Entry> entries = new ArrayList<>();
     private final Map<String, String> lastStatusByVm = new HashMap<>();
     private final Map<String, ClockShift> shifts = new HashMap<>();
 
-    /**
-     * When the run began, on the history's clock; {@link #startTime} is what the wall clock showed then.
-     */
+    /** The start of the run in {@code System.nanoTime()} units, which the history file uses. */
     private long startNanos;
 
     private Instant startTime = Instant.EPOCH;
@@ -105,7 +102,8 @@ final class FailureTimeline {
             startNanos = nanos;
             startTime = Instant.parse(tokens[3].replaceAll(".*wall=", ""));
         } else if (tokens[2].equals("claim")) {
-            // The cluster says this four times a second, and only what is new is told.
+            // A "claim" event is a VM's status as reported by the API. It is recorded four times a
+            // second, so include only changes.
             var vm = tokens[3].replaceAll(".*\\bvm=(\\S+).*", "$1");
             if (!tokens[3].equals(lastStatusByVm.put(vm, tokens[3]))) {
                 entries.add(new Entry(toWallTime(nanos), "api", tokens[3]));
@@ -129,7 +127,7 @@ final class FailureTimeline {
         }
     }
 
-    /** Takes in a node's log. Lines without a time belong to the one before. */
+    /** Adds a node's log. A line without a timestamp gets the timestamp of the previous line. */
     private void addNodeLog(Path log) throws IOException {
         var node = log.getFileName().toString().replace(LOG_SUFFIX, "");
         var at = startTime;
@@ -150,10 +148,7 @@ final class FailureTimeline {
         }
     }
 
-    /**
-     * The time at the beginning of a line. A container's log has the engine's time, others that of
-     * their machine.
-     */
+    /** Parses a timestamp, which is in UTC in container logs and in local time otherwise. */
     private static Optional<Instant> parseTime(String token) {
         try {
             return token.endsWith("Z")

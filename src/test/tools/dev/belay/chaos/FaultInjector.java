@@ -10,7 +10,8 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Does what a schedule says: finds the node that has a role now, gives operators' orders itself.
+ * Injects scheduled faults. It sends operator actions through the API, and delegates other faults
+ * to the cluster.
  */
 final class FaultInjector {
     private final TargetCluster cluster;
@@ -23,7 +24,10 @@ final class FaultInjector {
         this.cluster = cluster;
     }
 
-    /** The node that has a role now, or another one if nobody has it or it may not be hit. */
+    /**
+     * Returns the node that currently has the role. If no permitted target has it, falls back to
+     * the VM's primary server, and then to the first node.
+     */
     String nodeWithRole(Role role, String vm) {
         var primary = vmField(vm, "primary");
         var candidate =
@@ -55,10 +59,9 @@ final class FaultInjector {
     }
 
     /**
-     * Begins a fault, or gives an order.
-     *
-     * @throws LabException if it cannot be done now
-     * @throws InjectionFailedException if an order was refused, or nobody knows whether it was
+     * Injects a fault, and returns the action that undoes it.
+     * @throws LabException if the fault cannot be injected now
+     * @throws InjectionFailedException if a request was rejected or its outcome is unknown
      */
     Action inject(FaultKind kind, String vm, String node) {
         return switch (kind) {
@@ -71,7 +74,7 @@ final class FaultInjector {
                             () -> cluster.post("/api/v1/vms/" + vm + "/stop"),
                             () -> cluster.post("/api/v1/vms/" + vm + "/start"));
             case LEVEL_CHANGE -> {
-                // Two such orders may overlap, so the VM gets back the level that it had at first.
+                // Level changes may overlap, so always restore the VM's original level.
                 var level = originalLevels.computeIfAbsent(vm, _ -> vmField(vm, "level").orElseThrow());
                 yield InjectionFailedException.attempt(
                         () -> setLevel(vm, level.equals("SYSTEM") ? "RESTART" : "SYSTEM"),

@@ -2,17 +2,21 @@ package dev.belay.chaos;
 
 import java.time.Duration;
 
-/** What can go wrong. */
+/**
+ * The faults and operator actions that a chaos run can inject. The arguments are the label used in
+ * logs and on the command line, the target, and the minimum and maximum duration in seconds.
+ */
 enum FaultKind {
     QEMU_KILLED("qemu-killed", Target.VM_HOST, 1, 1),
     NODE_KILLED("node-killed", Target.ANY_NODE, 1, 1),
     POWER_LOSS("power", Target.ANY_NODE, 1, 8),
     PROCESSES_KILLED("processes-killed", Target.ANY_SERVER, 1, 8),
     SERVER_FROZEN("frozen", Target.ANY_SERVER, 1, 8),
+    /** Blocks the node's cluster traffic in both directions. */
     PARTITION("cut", Target.ANY_NODE, 1, 12),
     INBOUND_BLOCKED("cut-in", Target.ANY_NODE, 1, 12),
     OUTBOUND_BLOCKED("cut-out", Target.ANY_NODE, 1, 12),
-    /** Only the two servers of a VM do not hear each other. */
+    /** Cuts only the link between a VM's two servers. */
     PEER_LINK_CUT("cut-between", Target.VM_HOST, 1, 12),
     LOW_BANDWIDTH("wire-slow", Target.ANY_NODE, 5, 15),
     PACKET_LOSS("wire-loses", Target.ANY_NODE, 5, 15),
@@ -28,6 +32,7 @@ enum FaultKind {
     UPLINK_BLACKHOLE("uplink-silent", Target.VM_HOST, 2, 10),
     VM_FORCED_STOP("stopped", Target.GUEST, 1, 5),
     VM_SHUTDOWN("shut-down", Target.GUEST, 1, 5),
+    /** Changes the VM's protection level. */
     LEVEL_CHANGE("protected", Target.GUEST, 1, 10),
     SWITCHOVER("switched-over", Target.GUEST, 1, 1),
     MAINTENANCE("maintained", Target.VM_HOST, 5, 15),
@@ -36,21 +41,18 @@ enum FaultKind {
     REVERT("revert", Target.GUEST, 0, 0),
     BACKUP("backup", Target.GUEST, 1, 1),
     GROW_DISK("grow", Target.GUEST, 1, 1),
-    /** The node goes on with the other of two versions of Belay. */
+    /** Switches the node between the last release and this build. */
     UPDATE_NODE("update", Target.ANY_NODE, 1, 3),
-    /** A new server joins the cluster, and stays. */
     ADD_SERVER("join", Target.ANY_SERVER, 1, 5),
-    /** The server leaves the cluster for good. */
     REMOVE_SERVER("remove", Target.VM_HOST, 1, 5);
 
-    /** What a fault may hit. */
     enum Target {
-        /** A server that has the VM or its second copy. */
+        /** The server that runs the VM, or the server to which the VM is replicated. */
         VM_HOST,
         ANY_SERVER,
-        /** Any node, also the witness. */
+        /** Any server, or the witness (a node that only votes). */
         ANY_NODE,
-        /** The VM itself, by an operator's order. */
+        /** The VM itself, through an API request. */
         GUEST
     }
 
@@ -74,7 +76,6 @@ enum FaultKind {
         return target;
     }
 
-    /** How long the fault lasts at least before it is mended. */
     Duration minDuration() {
         return minDuration;
     }

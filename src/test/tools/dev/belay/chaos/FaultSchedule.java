@@ -10,14 +10,14 @@ import java.util.Locale;
 import java.util.Random;
 
 /**
- * What is to go wrong, and when: the same seed gives the same list. Every kind meets every VM once
- * before any does so twice.
+ * Generates an endless, reproducible sequence of faults from a seed. Every combination of fault
+ * kind and VM occurs once before any is repeated.
  */
 final class FaultSchedule implements Iterator<FaultSchedule.Round> {
     private static final int MAX_FAULTS_PER_ROUND = 3;
     private static final Duration MAX_DELAY = Duration.ofSeconds(6);
 
-    /** The role of the node that is hit. Which one has it shows when the fault begins. */
+    /** Selects a fault's target node by its role at the time of injection. */
     enum Role {
         PRIMARY,
         SECONDARY,
@@ -29,7 +29,10 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
         }
     }
 
-    /** The state in which the VM has to be first. Ten seconds are waited for that. */
+    /**
+     * The VM state in which a fault should be injected. The injection waits up to ten seconds for
+     * that state.
+     */
     enum Trigger {
         ANY,
         FAILING_OVER,
@@ -37,17 +40,14 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
     }
 
     /**
-     * A fault.
-     *
-     * @param vmIndex the number of the VM that it is about
-     * @param delay how long after the round's beginning it begins
-     * @param duration how long it lasts until it is mended
+     * One scheduled fault.
+     * @param vmIndex the index of the affected VM
+     * @param delay the time from the start of the round until the fault is injected
+     * @param duration the time until the fault is undone
      */
     record Step(FaultKind kind, int vmIndex, Role role, Trigger trigger, Duration delay, Duration duration) {}
 
-    /**
-     * Faults that overlap, or nearly so. After them all is mended, and the cluster has its rest.
-     */
+    /** Faults that overlap or closely follow each other. The cluster recovers between rounds. */
     record Round(List<Step> steps) {
         Round {
             steps = List.copyOf(steps);
@@ -67,7 +67,6 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
         this.kinds = List.copyOf(kinds);
     }
 
-    /** There is always one more. */
     @Override
     public boolean hasNext() {
         return true;
@@ -75,7 +74,7 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
 
     @Override
     public Round next() {
-        // Half of the rounds have one fault alone: what it does must not hide behind another.
+        // Half of the rounds have a single fault, so that other faults cannot mask its effect.
         int count = random.nextBoolean() ? 1 : 2 + random.nextInt(MAX_FAULTS_PER_ROUND - 1);
         var steps = new ArrayList<Step>();
         for (int i = 0; i < count; i++) {

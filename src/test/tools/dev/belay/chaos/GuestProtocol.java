@@ -5,14 +5,14 @@ import java.io.IOException;
 import java.time.Duration;
 
 /**
- * How clients talk to one kind of guest. Whatever its programs are, the judge reads the same of
- * them: an echo with its number on the connection, the numbers of lines on the disk, which boot it
- * is.
+ * The client protocol for one kind of guest. Every guest provides three services: it echoes text
+ * with a per-connection sequence number, appends numbered lines to its disk, and reports its boot
+ * ID.
  */
 interface GuestProtocol {
-    /** A connection to a guest. */
     interface Connection extends AutoCloseable {
         /**
+         * Sends a request and returns the reply.
          * @throws IOException if the connection is lost
          */
         String request(String text) throws IOException;
@@ -21,26 +21,22 @@ interface GuestProtocol {
         void close() throws IOException;
     }
 
-    /** Takes what is on a guest's disk. */
     @FunctionalInterface
     interface LineConsumer {
-        /**
-         * @return false: nothing more is wanted
-         */
+        /** Returns false to stop reading. */
         boolean accept(long number, String line);
     }
 
     /**
-     * @param timeout after which a reply is lost
+     * Connects to the service that the workload uses.
+     * @param timeout how long to wait for each reply
      */
     Connection connect(String address, Workload workload, Duration timeout) throws IOException;
 
-    /** The number of the last line on the guest's disk. */
     long lineCount(String address) throws IOException;
 
-    /** Reads all lines on the guest's disk, in their order. */
+    /** Reads all lines on the guest's disk, in order. */
     void readLines(String address, LineConsumer consumer) throws IOException;
 
-    /** How long such a guest may take to boot. */
     Duration bootTimeout();
 }

@@ -9,7 +9,10 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** Writes the history of a run, all of it by one clock. */
+/**
+ * Writes the history of a chaos run, which is a log of faults and client observations. The history
+ * is later checked for violations. All timestamps come from one clock.
+ */
 final class HistoryRecorder implements AutoCloseable {
     private final Writer out;
     private boolean closed;
@@ -19,7 +22,8 @@ final class HistoryRecorder implements AutoCloseable {
     }
 
     /**
-     * @param fields name, value, name, value …; {@code text} last
+     * Records an event at the current time.
+     * @param fields alternating names and values; a field named {@code text} must come last
      */
     void record(String source, String event, Object... fields) {
         record(System.nanoTime(), source, event, fields);
@@ -40,7 +44,7 @@ final class HistoryRecorder implements AutoCloseable {
         }
     }
 
-    /** Writes out what has been noted until now, so that it can be judged. */
+    /** Flushes the recorded events, so that the history can be checked during the run. */
     synchronized void flush() throws IOException {
         out.flush();
     }

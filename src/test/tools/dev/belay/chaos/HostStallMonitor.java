@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 
-/** Notes when the machine itself stood still, for which no cluster can answer. */
+/** Records CPU and disk stalls of the test machine, so that they are not blamed on the cluster. */
 final class HostStallMonitor implements AutoCloseable {
     private static final Duration PROBE_INTERVAL = Duration.ofMillis(100);
     private static final Duration MIN_RECORDED_STALL = Duration.ofSeconds(1);

@@ -2,13 +2,11 @@ package dev.belay.chaos;
 
 import dev.belay.chaos.TargetCluster.Action;
 
-/** A fault or an order that was refused, or of which nobody knows whether it will come yet. */
+/** Thrown when a fault or request was rejected, or its outcome is unknown. */
 final class InjectionFailedException extends RuntimeException {
     private final transient Action undo;
 
-    /**
-     * @param undo undoes the fault or order, should it come after all
-     */
+    /** Creates the exception. The undo action is needed because the fault may still take effect. */
     InjectionFailedException(RuntimeException cause, Action undo) {
         super(cause.getMessage(), cause);
         this.undo = undo;
@@ -19,9 +17,9 @@ final class InjectionFailedException extends RuntimeException {
     }
 
     /**
-     * Does something, and returns its opposite.
-     *
-     * @throws InjectionFailedException with the opposite, which has to be done all the same
+     * Runs {@code action} and returns {@code undo}.
+     * @throws InjectionFailedException if the action fails. The caller must then run the
+     * exception's {@link #undo()} action.
      */
     static Action attempt(Action action, Action undo) {
         try {

@@ -14,14 +14,14 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Two versions of Belay on each machine of a lab, as Debian's package keeps them: the last release,
- * with which all nodes begin, and this build. {@code belay update} takes a node from one to the
- * other.
+ * Installs the last release and this build side by side on each node of a lab (a test cluster on
+ * this machine). The layout matches the Debian package. Nodes initially run the release, and {@code
+ * belay update} switches between the two versions.
  */
 final class Installations implements AutoCloseable {
     private static final String SCRIPT = "src/test/resources/installations.sh";
 
-    /** For so many seconds the command waits until all VMs have their cover back. */
+    /** How long the update waits for all VMs to be protected again. */
     private static final String UPDATE_TIMEOUT_SECONDS = "120";
 
     private final Path directory;
@@ -49,16 +49,18 @@ final class Installations implements AutoCloseable {
         }
     }
 
-    /** The way back from this build stays open for as long as anybody lets things fail. */
+    /**
+     * Returns lab options that use these installations. They also postpone the cluster-wide version
+     * upgrade, after which a node could no longer roll back.
+     */
     LabOptions applyTo(LabOptions options) {
         return options.withNodeCommand(List.of(directory.resolve("node").toString()))
                 .withEnvironment(Map.of("BELAY_VERSION_AFTER", "48h"));
     }
 
     /**
-     * Lets a node go on with the other version, as its operator does it, logged in there.
-     *
-     * @throws LabException if the command refuses, or some VM does not get its cover back
+     * Updates or rolls back a node, by running {@code belay update} on it.
+     * @throws LabException if the command fails or a VM does not regain its protection
      */
     void switchVersion(Lab lab, String node) {
         var nodeDirectory = lab.config(node).getParent();
@@ -84,7 +86,10 @@ final class Installations implements AutoCloseable {
         run(command);
     }
 
-    /** The command may have said that something else failed after the node had gone on. */
+    /**
+     * Returns whether the node runs this build. The symlinks are authoritative, because an update
+     * command can fail after it has switched the version.
+     */
     private boolean isUpdated(String node) {
         var nodeDirectory = directory.resolve(node);
         try {

@@ -22,21 +22,28 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** A lab of its own, with a VM of each level. */
+/**
+ * Runs chaos tests against a lab, which is a test cluster on this machine. The lab has VMs at every
+ * protection level.
+ */
 final class LabCluster implements TargetCluster {
     private static final String LAB_NAME = "chaos";
     private static final Duration TIMEOUT = Duration.ofSeconds(120);
 
-    /** A hundredth of what servers have between them. */
+    /** One percent of a gigabit link. */
     private static final int LOW_BANDWIDTH_MBPS = 10;
 
-    /** How far a clock jumps. */
     static final Duration CLOCK_JUMP = Duration.ofMinutes(10);
 
-    /** The same servers are lost and used over and over here, so none may come into quarantine. */
+    /**
+     * Shortens the quarantine of servers that fail repeatedly, because a chaos run makes them fail
+     * on purpose.
+     */
     private static final String BASE_SETTINGS = "belay.calm.cool-down = 1s";
 
-    /** With each server that comes or goes, so do votes. */
+    /**
+     * Lets every node vote, so that adding or removing a server also changes the Raft membership.
+     */
     private static final String FIVE_VOTERS_SETTING = "\nbelay.cluster.voters = 5";
 
     private static final List<TestVm> VMS =
@@ -54,24 +61,27 @@ final class LabCluster implements TargetCluster {
 
     private static final String DEBIAN_VM = "programs";
 
-    /** If there were more servers, the VMs' memory would become scarce on a small machine. */
+    /** More servers would exhaust the memory of a small machine. */
     private static final int MAX_SERVERS = 4;
 
-    /** What changes in the cluster while things fail. A new cluster has no older nodes. */
+    /**
+     * The kind of cluster change that a run injects in addition to faults. The kinds are mutually
+     * exclusive, because a lab that lets servers join cannot run the last release.
+     */
     enum ClusterChange {
         NOTHING,
-        /** Nodes get this build instead of the last release, and that again. */
+        /** Nodes switch between the last release and this build. */
         UPDATE,
-        /** Servers join, and leave for good. */
+        /** Servers join and leave. */
         JOIN
     }
 
     /**
-     * What the lab is made of.
-     *
-     * @param withDebianVm one more VM at level SYSTEM, of Debian with nginx and PostgreSQL
-     * @param withLibvirt one more VM at level COMPONENT, adopted from libvirt
-     * @param lease empty: as long as nodes have it by default
+     * The configuration of the lab.
+     * @param withDebianVm whether to add a lockstep VM that runs nginx and PostgreSQL
+     * @param withLibvirt whether to add an adopted VM, which is a VM that libvirt defines and
+     * launches
+     * @param lease the lease duration, or empty for the default
      */
     record Layout(
             int servers,
@@ -132,7 +142,7 @@ final class LabCluster implements TargetCluster {
             ProgressListener progress) {
         var lab = Lab.up(options);
         try {
-            // It is up before the others begin to take the processors.
+            // Boot these guests before the test guests compete for the CPUs.
             var extraGuests = new ArrayList<Guest>();
             if (layout.withDebianVm()) {
                 extraGuests.add(createDebianGuest(lab, progress));
@@ -142,7 +152,8 @@ final class LabCluster implements TargetCluster {
             }
             var testGuests =
                     VMS.stream()
-                            // The last release has no fast path.
+                            // The last release lacks the fast path, in which QEMU opens its disks
+                            // without a storage daemon.
                             .filter(vm -> !vm.fastPath() || installations.isEmpty())
                             .map(vm -> lab.createVm(vm.withBootTimeout(TIMEOUT)))
                             .map(vm -> new Guest(vm.name(), vm.address()));
@@ -217,7 +228,8 @@ final class LabCluster implements TargetCluster {
     @Override
     public Action takeOutOfService(String server) {
         var undo = inject(FaultKind.POWER_LOSS, "", server);
-        // Until then a VM may be told to start there, and must wait for its return (safety.md 20).
+        // Wait until the server is fenced. Before that, a VM could be assigned to it, and would
+        // then be stuck until the server returns (safety.md 20).
         if (!StoppableWaiter.awaitIgnoringStop(TIMEOUT, () -> isFenced(server))) {
             throw new LabException(server + " was not fenced after its power cut");
         }
@@ -234,7 +246,7 @@ final class LabCluster implements TargetCluster {
         }
     }
 
-    /** What was done to a server that left since needs no mending. */
+    /** Injects a fault. Its undo action does nothing if the node has left the cluster by then. */
     @Override
     public Action inject(FaultKind kind, String vm, String node) {
         var undo = applyFault(kind, vm, node);
@@ -259,7 +271,7 @@ final class LabCluster implements TargetCluster {
                 yield () -> {};
             }
             case POWER_LOSS -> {
-                // The signal that kills waits for what a frozen disk holds up.
+                // SIGKILL does not take effect while a process is blocked on a hung disk.
                 lab.repair(node, ComponentFault.Component.DISK);
                 lab.kill(node);
                 yield () -> lab.start(node);
@@ -302,7 +314,7 @@ final class LabCluster implements TargetCluster {
             case UPLINK_DOWN -> failComponent(node, ComponentFault.UPLINK_CARRIER);
             case UPLINK_BLACKHOLE -> failComponent(node, ComponentFault.UPLINK_SILENT);
             case UPDATE_NODE -> {
-                // The command refuses while a node is missing, so its operator waits for that.
+                // An update is rejected while a node is down.
                 boolean _ = StoppableWaiter.awaitIgnoringStop(READY_TIMEOUT, () -> lab.status().isReady());
                 yield InjectionFailedException.attempt(
                         () -> installations.orElseThrow().switchVersion(lab, node), () -> {});
@@ -329,7 +341,7 @@ final class LabCluster implements TargetCluster {
         lab.join();
     }
 
-    /** No server can be spared if there are only two. */
+    /** Removes a server, after adding a replacement if only two are left. */
     private void removeServer(String server) {
         if (lab.servers().size() == 2) {
             lab.join();

@@ -6,8 +6,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Faults of machines that are not a lab's, made by scripts that run there. Each undoes itself after
- * a minute, should nobody be left to mend it.
+ * Injects faults into real servers or containers by running shell scripts on them. Each fault
+ * expires after a minute, in case the chaos run crashes.
  */
 final class MachineFaults {
     private static final int MAX_FAULT_SECONDS = 60;
@@ -25,7 +25,7 @@ final class MachineFaults {
             }
             """;
 
-    /** Drops a machine's packets, but leaves the way in open for whoever mends that. */
+    /** Filters a machine's packets, except for SSH, which is needed to undo the fault. */
     private static final String FILTER_SCRIPT =
             """
             nft -f - <<'rules'
@@ -69,7 +69,7 @@ final class MachineFaults {
                 FaultKind.CPU_LOAD);
     }
 
-    /** Begins a fault; empty: it is none that scripts can make. */
+    /** Injects a fault and returns its undo action, or empty if the fault is not supported. */
     Optional<Action> inject(FaultKind kind, String vm, String node) {
         return switch (kind) {
             case QEMU_KILLED -> Optional.of(kill(node, "qemu-system-", "-name guest=" + vm + " "));
@@ -102,8 +102,8 @@ final class MachineFaults {
     }
 
     /**
-     * A script that undoes the fault after a while. It begins before the fault does: from then on
-     * nobody may reach that machine.
+     * Returns a script that runs {@code undo} after a delay. Run this script before injecting the
+     * fault, because the fault may make the machine unreachable.
      */
     private static String delayedUndoScript(String undo) {
         return "setsid sh -c 'sleep %d; %s' </dev/null >/dev/null 2>&1 &\n"

@@ -9,8 +9,9 @@ import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
 
 /**
- * Moves the calling thread into a network namespace, so that it can ask from inside a server's
- * network without any process there: such a process would be paused and killed with the server.
+ * Moves the calling thread into a network namespace, so that a test client can connect from inside
+ * a server's network. A separate client process on the server would not work, because faults would
+ * pause or kill it.
  */
 public final class NetworkNamespace {
     private static final int O_RDONLY = 0;
@@ -38,18 +39,15 @@ public final class NetworkNamespace {
     }
 
     /**
-     * Moves the calling thread: all sockets that it opens from now on are in that namespace. It
-     * must be a platform thread that does nothing else and ends afterwards.
-     *
-     * @return false if there is no such namespace, as while a server's power is off
+     * Enters the named namespace. All sockets that this thread opens afterward belong to it. The
+     * caller must be a dedicated platform thread.
+     * @return false if the namespace does not exist, for example while the server is powered off
      */
     public static boolean enter(String name) {
         return enter(Path.of("/run/netns", name));
     }
 
-    /**
-     * @param file as {@code /proc/PID/ns/net} is one
-     */
+    /** Enters the namespace of a file such as {@code /proc/PID/ns/net}. */
     static boolean enter(Path file) {
         if (Thread.currentThread().isVirtual()) {
             throw new IllegalStateException(

@@ -7,7 +7,7 @@ import java.nio.ByteOrder;
 import java.time.Duration;
 import java.util.Optional;
 
-/** Sends and receives whole ARP frames on one network interface. Needs root. */
+/** A raw socket that sends and receives ARP frames on one network interface. It requires root. */
 final class PacketSocket implements AutoCloseable {
     private static final int AF_PACKET = 17;
     private static final short ARP = 0x0806;
@@ -20,9 +20,6 @@ final class PacketSocket implements AutoCloseable {
 
     private final KernelSocket socket;
 
-    /**
-     * @param receiveTimeout how long each {@link #receive} waits
-     */
     PacketSocket(int interfaceIndex, Duration receiveTimeout) throws IOException {
         socket = KernelSocket.open(AF_PACKET, Short.reverseBytes(ARP));
         try {
@@ -33,8 +30,8 @@ final class PacketSocket implements AutoCloseable {
                             .putShort(Short.reverseBytes(ARP))
                             .putInt(interfaceIndex)
                             .clear());
-            // The socket also has to take what is sent to others, as answers go to addresses that
-            // nobody has.
+            // ArpProber uses made-up sender MAC addresses, so the replies arrive only in
+            // promiscuous mode.
             socket.setOption(
                     SOL_PACKET,
                     ADD_MEMBERSHIP,
@@ -54,7 +51,7 @@ final class PacketSocket implements AutoCloseable {
         socket.send(ByteBuffer.wrap(frame), 0, NO_DESTINATION);
     }
 
-    /** The next frame; empty: none came in time. */
+    /** Returns the next frame, or empty on timeout. */
     Optional<byte[]> receive() throws IOException {
         try {
             return Optional.of(socket.receive(MAX_FRAME_BYTES).array());

@@ -8,8 +8,8 @@ import java.util.Optional;
 import java.util.function.BooleanSupplier;
 
 /**
- * A client of a guest that notes each question and what became of it. After a loss it comes back on
- * a new connection; no text is sent twice.
+ * A test client that sends requests to a guest, and records each request and its outcome in the
+ * chaos run's history. It reconnects after a failure, but never resends a request.
  */
 final class RecordingClient implements AutoCloseable {
     private static final long JOIN_TIMEOUT_MILLIS = 2_000;
@@ -17,15 +17,15 @@ final class RecordingClient implements AutoCloseable {
 
     private static final long RECONNECT_DELAY_MILLIS = 200;
 
-    /** What a client does. */
+    /** The request pattern of a client. */
     enum Workload {
-        /** Holds one connection and counts its replies. */
+        /** Sends echo requests over one long-lived connection. */
         HOLDS(7, false, Duration.ofMillis(50)),
-        /** Comes anew each time, as strangers do. */
+        /** Opens a new connection for each echo request. */
         COMES(7, true, Duration.ofMillis(250)),
         /** Writes lines to the guest's disk. */
         WRITES(8, false, Duration.ofMillis(100)),
-        /** Asks which boot answers. */
+        /** Requests the guest's boot ID. */
         LOOKS(9, true, Duration.ofMillis(500));
 
         private final int port;
@@ -38,7 +38,10 @@ final class RecordingClient implements AutoCloseable {
             this.interval = interval;
         }
 
-        /** Where the test guest answers it. The judge knows by it what a reply means. */
+        /**
+         * Returns the service's port on the test guest. The port also identifies the service in the
+         * history.
+         */
         int port() {
             return port;
         }
@@ -58,10 +61,11 @@ final class RecordingClient implements AutoCloseable {
     private long connectionCount;
 
     /**
-     * @param name no two clients have the same
-     * @param location {@code outside}, or the server in whose network it is
-     * @param timeout after which a reply is lost
-     * @param enterNetwork goes into that network; false: there is none now
+     * Starts a client on its own thread.
+     * @param name a unique name
+     * @param location {@code outside}, or the server from whose network the client connects
+     * @param timeout how long to wait for each reply
+     * @param enterNetwork enters that network, and returns false if it is unavailable
      */
     RecordingClient(
             HistoryRecorder recorder,
@@ -81,7 +85,10 @@ final class RecordingClient implements AutoCloseable {
         thread = Thread.ofPlatform().daemon().name(name).start(this::run);
     }
 
-    /** Whether the guest says which boot it is, how long it is up and what it has answered. */
+    /**
+     * Returns whether Belay's test guest runs at the address. That guest replies with its boot ID,
+     * uptime and reply count.
+     */
     static boolean isTestGuest(String address) {
         try (var connection = TestGuestProtocol.INSTANCE.connect(address, Workload.LOOKS, PROBE_TIMEOUT)) {
             return connection.request("").matches("[0-9a-f-]{36} [0-9.]+ [0-9]+");
@@ -109,7 +116,8 @@ final class RecordingClient implements AutoCloseable {
             currentConnection = Optional.of(connection);
             connectionCount++;
             if (workload == Workload.LOOKS) {
-                // What counts is that nobody had asked before.
+                // The guest replies as soon as it accepts the connection, so the request's
+                // timestamp is taken before connecting.
                 sendRequest(connectNanos, "?", connection);
                 return;
             }
@@ -120,7 +128,7 @@ final class RecordingClient implements AutoCloseable {
                 }
             } while (!workload.connectsPerRequest && !closed);
         } catch (IOException e) {
-            // Nobody is there, or the connection was lost. What was asked has been noted.
+            // The connection failed. Any pending request is already recorded.
         }
     }
 

@@ -12,9 +12,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * A command that runs a script as root on one of the machines.
- *
- * @param template the machine's name stands in them as {@code {}}
+ * Runs scripts as root on a cluster's machines.
+ * @param template the command, with {@code {}} as a placeholder for the machine's name
  */
 record RemoteShell(List<String> template) {
     private static final String PLACEHOLDER = "{}";
@@ -24,7 +23,7 @@ record RemoteShell(List<String> template) {
         template = List.copyOf(template);
     }
 
-    /** Reads a command as a user types it, like {@code ssh root@{}}. */
+    /** Parses a command such as {@code ssh root@{}}. */
     static RemoteShell parse(String command) {
         return new RemoteShell(Arrays.asList(command.strip().split("\\s+")));
     }
@@ -34,8 +33,8 @@ record RemoteShell(List<String> template) {
     }
 
     /**
-     * @return what it printed
-     * @throws LabException if it fails, or does not end
+     * Runs a script and returns its output.
+     * @throws LabException if the script fails or times out
      */
     String run(String machine, String script) {
         var command = new ArrayList<String>();
@@ -53,7 +52,7 @@ record RemoteShell(List<String> template) {
             try (var in = process.getOutputStream()) {
                 in.write(input.getBytes(UTF_8));
             } catch (IOException _) {
-                // The command ended without reading all of it; its exit code tells the rest.
+                // The command exited without reading all input. Its exit code is checked below.
             }
             if (!process.waitFor(timeout)) {
                 process.destroyForcibly();

@@ -11,14 +11,20 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 
-/** Carries out one round after the other: faults, mending, and rest until all is protected. */
+/**
+ * Runs the rounds of a chaos run. A round injects its faults, undoes them, and waits until all VMs
+ * are protected again.
+ */
 final class RoundRunner {
     private static final Duration TRIGGER_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration STABLE_PERIOD = Duration.ofSeconds(6);
 
     private static final Duration POWER_ON_INTERVAL = Duration.ofSeconds(5);
 
-    /** Longer than the judge allows, so that it sees what did not come back. */
+    /**
+     * Exceeds the recovery time that {@code HistoryChecker} allows, so that a slow recovery is
+     * reported as a violation.
+     */
     private static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(160);
 
     private final TargetCluster cluster;
@@ -47,14 +53,11 @@ final class RoundRunner {
         this.injector = new FaultInjector(cluster, cluster.diskActions(recorder));
     }
 
-    /** How many faults came to pass. Orders may be refused, and do not count then. */
     long injectedFaultCount() {
         return attemptedFaults.get() - rejectedFaults.get();
     }
 
-    /**
-     * @return whether all was protected again in the end
-     */
+    /** Runs a round, and returns whether all VMs regained their protection. */
     boolean run(Round round) {
         var roundStartNanos = System.nanoTime();
         var threads = new ArrayList<Thread>();
@@ -65,7 +68,10 @@ final class RoundRunner {
         return awaitRecovery();
     }
 
-    /** Waits for protection again: a short fault can end before the status reflects it. */
+    /**
+     * Waits until all VMs have been protected for {@link #STABLE_PERIOD}. Earlier statuses are
+     * discarded, because they may not reflect the last fault yet.
+     */
     void awaitStableProtection() {
         statusPoller.reset();
         waiter.await(RECOVERY_TIMEOUT, () -> statusPoller.allProtectedFor(STABLE_PERIOD));
@@ -88,7 +94,7 @@ final class RoundRunner {
             recorder.record("chaos", "on", "id", id);
             waiter.sleep(step.duration());
         } catch (InjectionFailedException e) {
-            // An order that is refused is an answer, too.
+            // The cluster may legitimately reject a request.
             undo = e.undo();
             rejectedFaults.incrementAndGet();
             recorder.record("chaos", "refused", "id", id, "text", String.valueOf(e.getMessage()));
@@ -101,8 +107,8 @@ final class RoundRunner {
     }
 
     /**
-     * The node with this role. While a leader is elected, nobody may know it, so that is waited
-     * for.
+     * Returns the node that has the role. The lookup is retried, because the API can be unavailable
+     * during a leader election.
      */
     private String awaitNodeWithRole(FaultSchedule.Role role, String vm) {
         var node = new AtomicReference<>("");
@@ -161,7 +167,7 @@ final class RoundRunner {
     }
 
     private boolean awaitRecovery() {
-        // Two faults at once may have left a node without power.
+        // Overlapping faults may have left a node powered off.
         cluster.startAll();
         var fencingWindow = cluster.lateFencingWindow();
         for (long attemptsLeft = fencingWindow.dividedBy(POWER_ON_INTERVAL); attemptsLeft > 0; attemptsLeft--) {

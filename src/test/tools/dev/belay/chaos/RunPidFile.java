@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 
-/** A run that other processes can end: they find its process in its folder. */
+/** The PID file of a chaos run. {@code belay chaos --stop} reads it to find the run's process. */
 final class RunPidFile implements AutoCloseable {
     private static final String FILE_NAME = "process";
 
@@ -19,8 +19,8 @@ final class RunPidFile implements AutoCloseable {
     }
 
     /**
-     * @param onShutdown is called when somebody wants this process to end, which then waits for {@link
-     *     #close}
+     * Writes the PID file, and registers a shutdown hook that calls {@code onShutdown} and then
+     * waits for {@link #close}.
      */
     static RunPidFile create(Path directory, Runnable onShutdown) throws IOException {
         Files.createDirectories(directory);
@@ -49,15 +49,14 @@ final class RunPidFile implements AutoCloseable {
         }
     }
 
-    /** What stands in the file. The process's number alone may be another's by now. */
+    /** Returns the PID together with the start time, because PIDs are reused. */
     private static String identityOf(ProcessHandle process) {
         return process.pid() + " " + process.info().startInstant().orElseThrow();
     }
 
     /**
-     * Ends the run in this folder. Returns once it has ended, and mended all.
-     *
-     * @return false if there is none
+     * Stops the run in this directory, and waits until it has undone its faults and exited.
+     * @return false if no run is active
      */
     static boolean stopRun(Path directory) throws IOException {
         var process = findProcess(directory);

@@ -6,8 +6,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Lets a run wait for things. As soon as somebody ends the run, nobody waits any more, but to mend
- * what is broken.
+ * Sleeps and waits on behalf of a chaos run. The instance methods return early once the run is
+ * stopped. The static methods keep waiting, so that cleanup can finish.
  */
 final class StoppableWaiter {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
@@ -37,21 +37,16 @@ final class StoppableWaiter {
         }
     }
 
-    /**
-     * @return false if the condition did not hold in time, or the run is over
-     */
+    /** Waits for a condition. Returns false on timeout or if the run was stopped. */
     boolean await(Duration timeout, Condition condition) {
         return poll(timeout, () -> isStopped() || condition.holds()) && !isStopped();
     }
 
-    /** Waits as {@link #await} does, but goes on when the run is over. */
     static boolean awaitIgnoringStop(Duration timeout, Condition condition) {
         return poll(timeout, condition);
     }
 
-    /**
-     * Mends until that has succeeded, also when the run is over: what stays broken harms others.
-     */
+    /** Retries an action until it succeeds, and returns false on timeout. */
     static boolean retry(Duration timeout, TargetCluster.Action action) {
         return awaitIgnoringStop(
                 timeout,

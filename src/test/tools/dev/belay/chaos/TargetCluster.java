@@ -9,30 +9,33 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** The cluster in which things fail, and what can be done to it there. */
+/** A cluster into which a chaos run injects faults. */
 interface TargetCluster extends AutoCloseable {
-    /** What undoes a fault. */
+    /** An action that injects or undoes a fault. */
     interface Action {
         void run();
     }
 
-    /** A VM that clients talk to. */
+    /** A VM that test clients connect to. */
     record Guest(String name, String address, GuestProtocol protocol) {
-        /** A VM of the test guest. */
+        /** Describes a VM that runs Belay's test guest image. */
         Guest(String name, String address) {
             this(name, address, TestGuestProtocol.INSTANCE);
         }
     }
 
     /**
-     * Whether others need this cluster. If so, faults end with the first from which it does not
-     * recover.
+     * Returns whether the cluster has real users. If so, the run stops as soon as the cluster fails
+     * to recover from a fault.
      */
     default boolean hasRealUsers() {
         return false;
     }
 
-    /** The nodes that things are done to, the witness last. */
+    /**
+     * Returns the nodes that faults may target. The witness, which votes but runs no VMs, comes
+     * last.
+     */
     List<String> nodes();
 
     List<String> servers();
@@ -42,36 +45,38 @@ interface TargetCluster extends AutoCloseable {
     Optional<JsonNode> get(String path);
 
     /**
-     * @throws LabException if the order is refused, or nobody takes it
+     * Sends an API request.
+     * @throws LabException if the request is rejected or no node responds
      */
     JsonNode post(String path);
 
-    /** The kinds of faults that can be made here. */
     Set<FaultKind> supportedFaults();
 
     /**
-     * Reserves a node before anything is done to it, until {@link #release}.
-     *
-     * @throws LabException if the node must be spared, for what else runs there, say
+     * Marks a node as the target of a fault until {@link #release} is called.
+     * @throws LabException if the node must not be disrupted, for example because it runs VMs that
+     * are not under test
      */
     default void reserve(String node) {}
 
     default void release(String node) {}
 
     /**
-     * Makes any fault but an operator's orders.
-     *
-     * @throws LabException if that cannot be done now
-     * @throws InjectionFailedException if nobody knows whether it was
+     * Injects a fault other than an operator action, and returns the action that undoes it.
+     * @throws LabException if the fault cannot be injected now
+     * @throws InjectionFailedException if the outcome is unknown
      */
     Action inject(FaultKind kind, String vm, String node);
 
-    /** Only a lab offers these, because they fill its storage. */
+    /**
+     * Returns the snapshot, backup and resize actions. They consume a lot of storage, so only a lab
+     * (a disposable cluster on this machine) supports them.
+     */
     default Optional<DiskActions> diskActions(HistoryRecorder recorder) {
         return Optional.empty();
     }
 
-    /** Has an operator empty the server. */
+    /** Evacuates the server, and returns the action that reactivates it. */
     default Action enterMaintenance(String server) {
         reserve(server);
         return InjectionFailedException.attempt(
@@ -83,29 +88,29 @@ interface TargetCluster extends AutoCloseable {
     }
 
     /**
-     * Takes all VMs away from a server until that is mended, so that each boots from its other
-     * copy.
-     *
-     * @throws LabException if that cannot be done here
+     * Takes a server out of service, which forces its VMs to boot from their disk copies on other
+     * servers.
+     * @return the action that puts the server back into service
+     * @throws LabException if this cluster does not support the operation
      */
     Action takeOutOfService(String server);
 
-    /** Gives every node its power back, whatever happened to it. */
+    /** Powers on every node. */
     void startAll();
 
     /**
-     * For so long after a fault is over, a fence agent may still switch a server off for it. Such a
-     * server gets its power back; one that goes off later stays off, for the judge to see.
+     * Returns how long after a fault the cluster may still fence (power off) a server. A server
+     * that is powered off within this window is restarted. A server that is powered off later stays
+     * off, so that the history check reports it.
      */
     default Duration lateFencingWindow() {
         return Duration.ZERO;
     }
 
     /**
-     * Moves the calling thread into a server's own network, where a copy that is cut off from all
-     * others still answers.
-     *
-     * @return false if there is no such place now
+     * Moves the calling thread into a server's network namespace. From there, the thread can reach
+     * that server's VMs even during a partition.
+     * @return false if the namespace is currently unavailable
      */
     boolean enterNetworkOf(String server);
 

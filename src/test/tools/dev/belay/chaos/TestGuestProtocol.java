@@ -10,7 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
 
-/** What Belay's test guest speaks: a reply for each line, by ports. */
+/** The line-based protocol of Belay's test guest, which has one TCP port per service. */
 final class TestGuestProtocol implements GuestProtocol {
     static final TestGuestProtocol INSTANCE = new TestGuestProtocol();
 
@@ -42,7 +42,7 @@ final class TestGuestProtocol implements GuestProtocol {
 
         @Override
         public String request(String text) throws IOException {
-            if (workload != Workload.LOOKS) { // Which boot it is the guest says by itself.
+            if (workload != Workload.LOOKS) { // This workload only reads the boot ID, which the guest sends unprompted.
                 socket.getOutputStream().write((text + "\n").getBytes(StandardCharsets.US_ASCII));
             }
             var reply = in.readLine();

@@ -7,13 +7,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Notes what the cluster says of each VM, again and again. */
+/** Polls the API and records the reported status of each VM in the history. */
 final class VmStatusPoller implements AutoCloseable {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
-    /**
-     * @param sinceNanos when the cluster began to say so, in ns
-     */
+    /** A VM's reported status, and when it was first seen. */
     record Status(String state, String protection, long sinceNanos) {
         boolean isProtected() {
             return protection.equals("PROTECTED");
@@ -39,7 +37,7 @@ final class VmStatusPoller implements AutoCloseable {
                 Thread.sleep(POLL_INTERVAL);
                 cluster.get("/api/v1/vms").ifPresent(this::recordStatuses);
             } catch (LabException e) {
-                // No node takes questions now.
+                // No node is responding.
                 latestByVm.clear();
             } catch (InterruptedException e) {
                 return;
@@ -54,7 +52,7 @@ final class VmStatusPoller implements AutoCloseable {
                 continue;
             }
             if (!view.path("current").asBoolean(true)) {
-                // This is only what a node that is cut off last knew.
+                // The responding node is isolated, so its status is stale.
                 latestByVm.remove(vm);
                 continue;
             }
@@ -84,7 +82,7 @@ final class VmStatusPoller implements AutoCloseable {
         }
     }
 
-    /** Makes {@link #allProtectedFor} depend on later answers only. */
+    /** Discards the known statuses, so that queries reflect only later polls. */
     void reset() {
         latestByVm.clear();
     }
@@ -94,7 +92,6 @@ final class VmStatusPoller implements AutoCloseable {
         return status != null && states.contains(status.state());
     }
 
-    /** Whether all VMs are protected, and have been for that long. */
     boolean allProtectedFor(Duration duration) {
         var cutoff = System.nanoTime() - duration.toNanos();
         return vms.stream()

@@ -13,14 +13,13 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All interleavings from a world in which everything runs, up to a depth, a number of faults and a
- * number of messages on their way. Worlds in which the same can happen are looked at once. Some of
- * the deepest are healed: then every VM has to come to be as its user desires.
+ * Explores all interleavings of simulation steps, up to limits on depth, faults and messages in
+ * flight. Equivalent states are visited only once. The search then checks liveness on a sample of
+ * the deepest states: once all faults are repaired, every VM must reach its desired state.
  */
 final class BreadthFirstSearch {
     private static final int LIVENESS_SAMPLES = 100;
 
-    /** How the search ended. */
     record Result(
             int depth,
             long states,
@@ -59,16 +58,11 @@ final class BreadthFirstSearch {
         this.progress = progress;
     }
 
-    /**
-     * @param maxFaults how many may happen on one path
-     */
     Result run(WorldConfig config, int maxFaults) {
         return run(config, InitialState.RUNNING, maxFaults);
     }
 
-    /**
-     * @param initialState where all orders begin
-     */
+    /** Runs the search, with the given maximum number of faults on each path. */
     Result run(WorldConfig config, InitialState initialState, int maxFaults) {
         var world = new World(config, false);
         var stepper = new Stepper(world, setupSteps);
@@ -94,7 +88,6 @@ final class BreadthFirstSearch {
         return new Result(maxDepth, visited.size(), stepCount, true, checkLiveness(frontier));
     }
 
-    /** Evenly spread over those that were found last. */
     private Optional<RandomWalk.Violation> checkLiveness(List<Candidate> deepest) {
         int stride = 1 + deepest.size() / LIVENESS_SAMPLES;
         for (int i = 0; i < deepest.size(); i += stride) {

@@ -7,31 +7,34 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongPredicate;
 
-/** Looks for what goes wrong without some rules. */
+/** Searches for invariant violations while some safety rules are disabled. */
 final class CounterexampleSearch {
     /**
-     * @param seed of the run that broke first
-     * @param steps that were taken in all until then
-     * @param trace shortened, unless the law is the one that holds in the end
+     * A violation and how it was found.
+     * @param steps the number of steps in all walks until the violation
+     * @param trace the steps that reproduce the violation. The trace is shortened unless it shows a
+     * liveness violation.
      */
     record Counterexample(long seed, long steps, String violation, Trace trace) {}
 
     private CounterexampleSearch() {}
 
-    /** The world of copies of disks, without those rules. */
     static WorldConfig mirroredConfig(Set<Rule> disabledRules) {
         return WorldConfig.mirrored(2, 1, disabledRules);
     }
 
-    /** The world in which a rule matters most. */
+    /**
+     * Returns the configuration in which disabling these rules is most likely to cause a violation.
+     */
     static WorldConfig configFor(Set<Rule> disabledRules) {
         var level =
                 disabledRules.stream().anyMatch(rule -> rule.level() == ProtectionLevel.SYSTEM)
                         ? ProtectionLevel.SYSTEM
                         : ProtectionLevel.RESTART;
         if (disabledRules.contains(Rule.LEASE_PROOF_OF_A_PAIR)) {
-            // Both servers of a pair are fenced, and nothing but their leases proves anything: each
-            // runs something else, and others have the quorum.
+            // This violation needs both servers of a lockstep VM to be fenced without a fence
+            // agent. They are fenced only if each also runs another VM, and if the remaining nodes
+            // still form a quorum.
             return WorldConfig.of(4, 3, level, disabledRules).withHardware(false, false);
         }
         return WorldConfig.of(2, 1, level, disabledRules)
@@ -40,8 +43,8 @@ final class CounterexampleSearch {
     }
 
     /**
-     * @param firstSeed the first
-     * @param shouldContinue whether another run may begin, after so many steps
+     * Runs random walks with consecutive seeds until a walk finds a violation.
+     * @param shouldContinue called before each walk with the number of steps taken so far
      */
     static Optional<Counterexample> search(WorldConfig config, long firstSeed, int stepsPerRun, LongPredicate shouldContinue) {
         long stepsTaken = 0;
@@ -65,12 +68,11 @@ final class CounterexampleSearch {
                 trace.checksLiveness() ? trace : trace.shortened(violation.message()));
     }
 
-    /** Those that matter for copies of disks, one after the other. */
     static List<Rule> mirrorRules() {
         return Arrays.stream(Rule.values()).filter(Rule::appliesToMirrors).toList();
     }
 
-    /** All rules and assumptions that matter from that level on, one after the other. */
+    /** Returns the rules whose lowest applicable protection level is {@code level}. */
     static List<Rule> rules(ProtectionLevel level) {
         return Arrays.stream(Rule.values()).filter(rule -> rule.level() == level).toList();
     }

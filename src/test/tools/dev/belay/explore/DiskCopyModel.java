@@ -8,23 +8,25 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the servers' copies of the VMs' mirrored disks hold, and what of it the outside world knows.
- * A copy is not its bytes but what it lacks: whether it lacks a write that the outside world knows
- * of, and which of the others it has. They survive everything but the VM.
+ * Models each server's copy of each VM's mirrored disk. A copy holds no data. It records only
+ * whether it lacks an acknowledged write, and which unacknowledged writes it has. Copies persist
+ * until their VM is deleted.
+ *
+ * <p>A lockstep secondary stores the primary's writes in its base file, and its own guest's writes
+ * in an overlay file. The overlay is merged after a takeover.
  */
 final class DiskCopyModel {
-    /** Why a copy alone is not the disk. */
+    /** The reason, if any, why a copy's base file cannot be used alone. */
     enum Marker {
         NONE,
-        /** It is half a copy. */
         INCOMPLETE,
-        /** The newest bytes lie above it. */
         UNMERGED_OVERLAY
     }
 
     /**
-     * @param stale lacks a write that the outside world knows of
-     * @param unacknowledgedWrites those that it does not know of yet
+     * The writes that a disk contains.
+     * @param stale whether the disk lacks a write that was acknowledged to a client
+     * @param unacknowledgedWrites a bit mask with one bit per write
      */
     record Contents(boolean stale, int unacknowledgedWrites) {
         boolean missesAny(int required) {
@@ -41,18 +43,18 @@ final class DiskCopyModel {
     }
 
     /**
-     * @param guestView as its guest sees it
-     * @param base without what lies above it: a secondary's guest sees less than that in lockstep,
-     *     and more once it took over
+     * One server's copy of a disk.
+     * @param guestView the contents that the guest sees
+     * @param base the contents without the overlay. On a secondary, the base is ahead of the
+     * guest's view during lockstep, and behind it after a takeover.
      */
     record DiskCopy(Contents guestView, Contents base, Marker marker) {}
 
     private final @Nullable DiskCopy[][] copies;
 
-    /** Whose copies were whole last; outlasts all marks. */
+    /** For each copy, the epoch (VM instance number) of its last completed sync. */
     private final @Nullable Epoch[][] syncedEpochs;
 
-    /** Whether the outside world knows of any write of the VM. */
     private final boolean[] hasAcknowledgedWrites;
 
     DiskCopyModel(int serverCount, int vmCount) {
@@ -73,7 +75,7 @@ final class DiskCopyModel {
         hasAcknowledgedWrites = other.hasAcknowledgedWrites.clone();
     }
 
-    /** What a server has that never had the VM. */
+    /** Returns the contents on a server that never had the VM. */
     private Contents emptyContents(int vm) {
         return new Contents(hasAcknowledgedWrites[vm], 0);
     }
@@ -83,13 +85,9 @@ final class DiskCopyModel {
         return copy != null ? copy : new DiskCopy(emptyContents(vm), emptyContents(vm), Marker.NONE);
     }
 
-    // ---- what servers do with them
+    // Server operations
 
-    /**
-     * Makes it the whole disk for a guest that starts; false: it is half a copy, or gone.
-     *
-     * @param mergeOverlays whether what lies above it is known to be part of it
-     */
+    /** Prepares a copy for booting, and returns false if it is incomplete or missing. */
     boolean prepareBoot(int server, int vm, DiskHistory history, boolean mergeOverlays) {
         if (history.hasRun() && copies[server][vm] == null) {
             return false;
@@ -103,7 +101,10 @@ final class DiskCopyModel {
         return true;
     }
 
-    /** False: it was whole for that epoch already, so the order comes too late. */
+    /**
+     * Empties a copy for a new sync. Returns false if the command is stale, because the copy was
+     * already synced at this or a later epoch.
+     */
     boolean recreate(int server, int vm, Epoch epoch) {
         var syncedEpoch = syncedEpochs[server][vm];
         if (syncedEpoch != null && !epoch.isAfter(syncedEpoch)) {
@@ -144,9 +145,9 @@ final class DiskCopyModel {
         hasAcknowledgedWrites[vm] = false;
     }
 
-    // ---- what guests do with them
+    // Guest operations
 
-    /** One that the outside world does not know of, if there is none yet. */
+    /** Adds an unacknowledged write, unless the copy already has one. */
     void write(int server, int vm) {
         var copy = copyOn(server, vm);
         int usedBits = 0;
@@ -163,21 +164,24 @@ final class DiskCopyModel {
         }
     }
 
-    /** What the primary wrote is below its second one's overlays at once. */
+    /** Applies the primary's writes to the secondary's base file. */
     void writeThrough(int primary, int secondary, int vm) {
         var copy = copyOn(secondary, vm);
         copies[secondary][vm] =
                 new DiskCopy(copy.guestView(), copy.base().with(copyOn(primary, vm).guestView().unacknowledgedWrites()), copy.marker());
     }
 
-    /** The second one's guest did the same. */
+    /** Lets the secondary's guest make the same writes as the primary's. */
     void replayOnSecondary(int primary, int secondary, int vm) {
         var copy = copyOn(secondary, vm);
         int writes = copyOn(primary, vm).guestView().unacknowledgedWrites();
         copies[secondary][vm] = new DiskCopy(copy.guestView().with(writes), copy.base().with(writes), copy.marker());
     }
 
-    /** The outside world knows all that was written there. */
+    /**
+     * Acknowledges all writes on this server. Every copy that lacks any of these writes becomes
+     * stale.
+     */
     void acknowledgeWrites(int server, int vm) {
         int acknowledged = copyOn(server, vm).guestView().unacknowledgedWrites();
         if (acknowledged == 0) {
@@ -192,7 +196,6 @@ final class DiskCopyModel {
         }
     }
 
-    /** Whether a guest on it has written what the outside world does not know of. */
     boolean hasUnacknowledgedWrites(int server, int vm) {
         return copyOn(server, vm).guestView().unacknowledgedWrites() != 0;
     }
@@ -205,7 +208,7 @@ final class DiskCopyModel {
         return copyOn(server, vm).guestView().stale();
     }
 
-    /** Whether what the outside world knows of is still somewhere. */
+    /** Returns whether any complete copy has all acknowledged writes. */
     boolean hasUpToDateCopy(int vm) {
         for (int server = 0; server < copies.length; server++) {
             var copy = copyOn(server, vm);

@@ -6,7 +6,10 @@ import dev.belay.explore.Step.Verb;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What {@link EnabledSteps} has besides when VMs run on two servers. */
+/**
+ * Lists the additional {@link EnabledSteps} for pairs. A pair is a VM's two replicas on two
+ * servers.
+ */
 final class EnabledPairSteps {
     private EnabledPairSteps() {}
 
@@ -40,7 +43,8 @@ final class EnabledPairSteps {
             for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
                 steps.add(Step.of(Verb.NOTICE, server.index, i, 1));
             }
-            // Of two servers and a witness no two are without a quorum together.
+            // Try to cut a pair off from the quorum while its servers stay connected. With only two
+            // servers this is impossible, because they form a quorum themselves.
             if (world.servers.length > 2) {
                 steps.add(Step.of(Verb.ISLAND, server.nodeIndex()));
                 steps.add(Step.of(Verb.ISLAND, server.nodeIndex(), 1));
@@ -49,7 +53,10 @@ final class EnabledPairSteps {
         return steps;
     }
 
-    /** Whether something is unanswered, not as it is believed to be, or not as it is wanted. */
+    /**
+     * Returns whether the VM's entity has work to do, because actions are pending or a replica is
+     * unhealthy.
+     */
     static boolean needsRetry(World world, VmState state) {
         return switch (state) {
             case VmState.Absent _, VmState.Stopped _ -> false;

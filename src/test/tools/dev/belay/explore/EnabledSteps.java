@@ -11,9 +11,9 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * All that can happen next in a world, for the search that leaves nothing out. Left out is only
- * what would change nothing now: a question of which all know the answer. A message is not lost as
- * a step: it is as if it never arrived.
+ * Lists the steps that the exhaustive search tries in a given state; see {@link Verb} for their
+ * meaning. Requests that cannot change anything are omitted. Message loss is also omitted, because
+ * it is equivalent to never delivering the message.
  */
 final class EnabledSteps {
     private final World world;
@@ -32,7 +32,7 @@ final class EnabledSteps {
         return enabled.steps;
     }
 
-    /** Whether it takes away from what a search may still break. */
+    /** Returns whether the step counts against the search's fault budget. */
     static boolean isFault(Step step) {
         return switch (step.verb()) {
             case TICK,
@@ -191,7 +191,7 @@ final class EnabledSteps {
         return false;
     }
 
-    /** Whether something is unanswered, or not as it is believed to be. */
+    /** Returns whether the entity instance has pending actions or an outdated state. */
     private boolean needsRetry(int entityIndex, int instance) {
         var entityId = world.entityId(entityIndex);
         var entity = Objects.requireNonNull(world.instance(entityId, instance));
@@ -245,7 +245,8 @@ final class EnabledSteps {
             for (int direction = 1; direction <= 3 && node > 0; direction++) {
                 add(Verb.CUT, node, direction);
             }
-            // A waiter's clock that runs fast, and a leash's that runs slow.
+            // Try only dangerous drift: a slow clock on a server, which holds a lease, and a fast
+            // clock on node 0, which waits for that lease to expire.
             add(Verb.SLIP, node, node == 0 ? 1 : -1);
         }
         for (var server : world.servers) {

@@ -10,11 +10,15 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 
-/** An instance of a VM's or a server's entity on a node. Two of one may live at once. */
+/**
+ * A simulated instance of an entity, which is the event-sourced actor of a VM or a server. After a
+ * fault, two instances of the same entity can run on different nodes.
+ */
 final class EntityInstance {
     /**
-     * @param key what was asked for: repeats of it do not set a timer back
-     * @param dueTick on the clock of the entity's node
+     * A pending timer.
+     * @param key identifies the timer. Starting a timer with the same key again has no effect.
+     * @param dueTick when the timer fires, by the clock of the entity's node
      */
     record Timer(Object key, Object input, int dueTick) {}
 
@@ -23,9 +27,10 @@ final class EntityInstance {
     Object state;
     int sequenceNr;
     final List<Timer> timers;
+    /** The server incarnation for which this instance last called the fence agent. */
     Incarnation fenceAgentCalledFor = Incarnation.NONE;
 
-    /** The server that it decides about answered, and it doubts that server all the same. */
+    /** Whether this instance still suspects its server after receiving a response from it. */
     boolean hasIgnoredResponse;
 
     EntityInstance(EntityId entityId, int node, Object state, int sequenceNr) {
@@ -53,7 +58,11 @@ final class EntityInstance {
         timers.add(new Timer(key, input, dueTick));
     }
 
-    /** Their numbers make no difference, but which of them is the present one does. */
+    /**
+     * Normalizes the suspicion ID of a wait for lease expiry, so that equivalent states compare
+     * equal. A server gets a new suspicion ID each time it stops responding.
+     * @return 1 for the current ID, -1 for an earlier ID, or 0 if the server is already fenced
+     */
     private int normalizedSuspicionId(ServerAction.AwaitLeaseExpiry leaseWait) {
         if (leaseWait.suspicionId() == ServerAction.AwaitLeaseExpiry.FENCED) {
             return 0;
@@ -61,9 +70,6 @@ final class EntityInstance {
         return state instanceof ServerState.Suspect suspect && suspect.suspicionId() == leaseWait.suspicionId() ? 1 : -1;
     }
 
-    /**
-     * @param eventsBehind how many events it does not know of
-     */
     List<Object> stateKey(int clock, int eventsBehind) {
         Set<Timer> relativeTimers = new HashSet<>();
         for (var timer : timers) {

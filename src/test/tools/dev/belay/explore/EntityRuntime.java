@@ -28,23 +28,27 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** The entities of a world: the shells of {@link VmStateMachine} and {@link ServerStateMachine}. */
+/**
+ * Simulates the entities, which are the event-sourced actors of VMs and servers. This class passes
+ * inputs to the production {@link VmStateMachine} and {@link ServerStateMachine}, appends their
+ * events to the journal, and executes their actions. A disabled {@link Rule} makes it misbehave on
+ * purpose.
+ */
 final class EntityRuntime {
-    /** What becomes of the append that a decision asks for. */
+    /** The outcome of a journal append. Every outcome except {@code COMMITTED} stops the entity. */
     enum AppendOutcome {
         COMMITTED,
-        /** It never reaches the journal; the writer gives up. */
         REQUEST_LOST,
-        /** It is stored, but the answer is lost; the writer gives up. */
+        /** The append is committed, but the reply is lost. */
         REPLY_LOST,
-        /** The writer gives up, and it may be stored later. */
+        /** The append times out, and may be committed later. */
         DELAYED
     }
 
-    /** What lasts an hour there lasts a minute here. */
+    /** Used for timers that last an hour in production. */
     private static final Duration LONG_TIMER = Duration.ofMinutes(1);
 
-    /** Ticks after which an agent is called for silence alone. */
+    /** How long a server must be unreachable before its fence agent is called. */
     private static final int FENCE_AGENT_DELAY_TICKS = 2;
 
     private final World world;
@@ -77,7 +81,10 @@ final class EntityRuntime {
         }
     }
 
-    /** As an arbiter takes it that does not heed {@link Rule#LEASE_PROOF_OF_A_PAIR}. */
+    /**
+     * If {@link Rule#LEASE_PROOF_OF_A_PAIR} is disabled, treats mere lease expiry as a confirmation
+     * that the server has terminated all its VMs.
+     */
     private VmInput adjustFencingProof(VmInput input) {
         return input instanceof VmInput.FenceProved(var server, var incarnation, var proof)
                         && !config.isEnabled(Rule.LEASE_PROOF_OF_A_PAIR)
@@ -139,7 +146,7 @@ final class EntityRuntime {
         events.forEach(event -> executeUnsafeActions(entity, event));
     }
 
-    /** What a wrong arbiter does besides. */
+    /** Executes an additional, unsafe action if the rule that forbids it is disabled. */
     private void executeUnsafeActions(EntityInstance entity, Object event) {
         switch (event) {
             case VmEvent.SoloGranted(_, var winner, var loser, _)
@@ -152,7 +159,7 @@ final class EntityRuntime {
         }
     }
 
-    /** An entity that knows all events is as if it had read them. */
+    /** Checks that an entity's state matches the journal's state at the same sequence number. */
     private void checkReplay(EntityInstance entity) {
         if (entity.sequenceNr == world.journal.sequenceNr(entity.entityId)
                 && !entity.state.equals(world.journal.state(entity.entityId))) {
@@ -175,12 +182,13 @@ final class EntityRuntime {
         world.entities.remove(entity);
     }
 
-    // ---- up and again
+    // Recovery and retries
 
     void recover(EntityId entityId, int node) {
         var entity = new EntityInstance(entityId, node, world.journal.state(entityId), world.journal.sequenceNr(entityId));
         world.entities.add(entity);
-        // One that does not exist is looked for every second.
+        // The entity of a nonexistent VM is recreated every second, so tracing it would flood the
+        // output.
         if (!(entity.state instanceof VmState.Absent)) {
             world.trace(() ->
                     "%s: comes up on %s in %s"
@@ -213,7 +221,9 @@ final class EntityRuntime {
         }
     }
 
-    /** The arbiter misses a server, rightly or not. */
+    /**
+     * Notifies a server's entity that the server appears unreachable. The server may in fact be up.
+     */
     void onServerUnreachable(EntityInstance entity, AppendOutcome outcome) {
         int server = entity.entityId.index();
         var live = ServerState.live((ServerState) entity.state);
@@ -226,7 +236,10 @@ final class EntityRuntime {
         reportLoss(entity, live.get(), loss -> deliver(entity, loss, outcome));
     }
 
-    /** It answers its arbiter. False: it does not care. */
+    /**
+     * Notifies a server's entity that the server has responded. Returns false if the server was not
+     * suspect.
+     */
     boolean onServerResponded(EntityInstance entity) {
         if (!(entity.state instanceof ServerState.Suspect suspect)) {
             return false;
@@ -240,9 +253,9 @@ final class EntityRuntime {
     }
 
     /**
-     * What was waited for is over; at a lease the arbiter looks once more, and may look wrongly.
-     *
-     * @throws InvariantViolationException it fences whom it has heard
+     * Delivers a timer's input. After waiting for a lease to expire, a real entity checks the
+     * server once more. In this model, that check always finds the server unreachable.
+     * @throws InvariantViolationException if the entity fences a server that has responded
      */
     void onTimer(EntityInstance entity, Object input) {
         if (!(input instanceof ServerInput.LeaseExpired(var incarnation, var timerSuspicionId, var detail, _))
@@ -267,7 +280,10 @@ final class EntityRuntime {
         }
     }
 
-    /** At once where its process is refused, and with an agent after some time. */
+    /**
+     * Chooses when to fence the server. Fencing is immediate if the server refuses connections, or
+     * if its fence agent is due to be called. Otherwise it waits for the lease to expire.
+     */
     private ServerInput.FencingMode fencingMode(EntityInstance entity) {
         int server = entity.entityId.index();
         boolean connectionRefused =
@@ -282,7 +298,9 @@ final class EntityRuntime {
     }
 
     /**
-     * @throws InvariantViolationException it is fenced although most servers are gone
+     * Builds the input that reports the server as lost, and passes it to the handler.
+     * @throws InvariantViolationException if the server is then fenced although most servers are
+     * unreachable
      */
     private void reportLoss(EntityInstance entity, ServerState.Live live, Consumer<ServerInput.Lost> handler) {
         int server = entity.entityId.index();
@@ -323,7 +341,7 @@ final class EntityRuntime {
                 && world.journal.latestIncarnation(server).equals(replica.incarnation());
     }
 
-    // ---- actions
+    // Actions
 
     private void execute(EntityInstance entity, Object action) {
         if (action instanceof VmAction vmAction) {
@@ -421,7 +439,6 @@ final class EntityRuntime {
                 waitStart + leaseWaitTicks(entity, leaseWait));
     }
 
-    /** For how many ticks the entity waits until a server's lease is over for certain. */
     private int leaseWaitTicks(EntityInstance entity, ServerAction.AwaitLeaseExpiry leaseWait) {
         if (!config.isEnabled(Rule.WAIT_FOR_THE_LEASE)) {
             return 0;
@@ -433,7 +450,7 @@ final class EntityRuntime {
         return (int) wait.toSeconds();
     }
 
-    /** What a hypervisor notices of a guest. */
+    /** Makes the hypervisor report a disk failure or a guest panic. */
     void reportProblem(ServerModel server, QemuModel qemu, boolean isDiskFailure) {
         if (world.jvmStates[server.nodeIndex()] != World.JvmState.DOWN && !qemu.starting()) {
             if (isDiskFailure) {
@@ -443,7 +460,7 @@ final class EntityRuntime {
         }
     }
 
-    /** Its QEMU stands until it is told to end. */
+    /** Reports that the guest powered off while its QEMU process keeps running. */
     void onGuestPoweredOff(ServerModel server, QemuModel qemu) {
         if (world.jvmStates[server.nodeIndex()] != World.JvmState.DOWN) {
             var runRight = qemu.runRight();

@@ -10,14 +10,17 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** States without what is only told: reports, evidence, words. */
+/**
+ * Removes diagnostic details from VM and server states, so that the model checker treats states
+ * with the same behavior as equal.
+ */
 final class EntityStateKeys {
     private EntityStateKeys() {}
 
     static Object of(VmState state) {
         return switch (state) {
             case VmState.Present present -> withVm(present, withoutDiagnostics(present.vm()));
-            // Nobody here asks for the disks of a deleted VM.
+            // The model never reuses the disks of a deleted VM.
             case VmState.Absent(var lastEpoch, _) -> new VmState.Absent(lastEpoch);
         };
     }
@@ -41,7 +44,7 @@ final class EntityStateKeys {
         };
     }
 
-    /** The same, with more servers whose copies of the disks are called up to date. */
+    /** Returns the state with additional servers marked as having up-to-date disk copies. */
     static VmState withUpToDateServers(VmState.Present state, Set<ServerName> extraServers) {
         var vm = state.vm();
         var servers = new HashSet<>(vm.upToDateServers());

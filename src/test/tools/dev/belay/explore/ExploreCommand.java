@@ -15,7 +15,10 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.TypeConversionException;
 
-/** {@code belay explore}: docs/developer/explorer.md. */
+/**
+ * Implements {@code belay explore}, a model checker for the decision logic. See
+ * docs/developer/explorer.md.
+ */
 @Command(
         name = "belay explore",
         mixinStandardHelpOptions = true,
@@ -26,7 +29,7 @@ import picocli.CommandLine.TypeConversionException;
             "status 1. See docs/developer/explorer.md."
         })
 public final class ExploreCommand implements Callable<Integer> {
-    /** The levels that are built. */
+    /** Accepts only the protection levels that the explorer models. */
     static final class LevelConverter implements ITypeConverter<ProtectionLevel> {
         @Override
         public ProtectionLevel convert(String text) {
@@ -180,7 +183,10 @@ public final class ExploreCommand implements Callable<Integer> {
         return (depth == 0 || searchExhaustively()) && (maxSteps == 0 || searchRandomly()) ? 0 : 1;
     }
 
-    /** The table of docs/developer/explorer.md. */
+    /**
+     * Disables one rule at a time and prints the resulting violation. The table in
+     * docs/developer/explorer.md is based on this output.
+     */
     private int disableEachRule() {
         for (var rule : mirrored ? CounterexampleSearch.mirrorRules() : CounterexampleSearch.rules(level)) {
             var disabled = EnumSet.of(rule);

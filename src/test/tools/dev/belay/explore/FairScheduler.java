@@ -10,9 +10,16 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 
-/** A world in which everything that is not broken does what it should, in a fixed order. */
+/**
+ * Advances a simulated cluster without injecting faults. A round lasts one tick. In each round,
+ * every component that has not failed takes its steps in a fixed order. See {@link Verb} for the
+ * steps.
+ */
 final class FairScheduler {
-    /** What a fence agent does when it is called. */
+    /**
+     * How the fence agent responds to a power-off request. LIES reports success without cutting the
+     * power.
+     */
     enum FenceAgentBehavior {
         WORKS,
         FAILS,
@@ -22,25 +29,26 @@ final class FairScheduler {
 
     private static final int MAX_DELIVERIES = 500;
 
-    /** Until every VM is as its user desires. */
     private static final int MAX_CONVERGENCE_ROUNDS = 400;
 
-    /** So many times as long as a silent server is one waited for whose process is dead. */
+    /**
+     * Multiplies the detection time when a server is up but its node process has crashed, so that
+     * the process has time to restart.
+     */
     private static final int RESTART_GRACE_FACTOR = 5;
 
-    /** Until all run on two servers. */
     private static final int MAX_STARTUP_ROUNDS = 12;
 
     private final World world;
     private final Stepper stepper;
     FenceAgentBehavior agentBehavior = FenceAgentBehavior.FAILS;
 
-    /** Ticks that a server is away before it is missed. */
+    /** How long a server must be unreachable before the failure is detected. */
     int detectionTicks = 3;
 
     private final int[] unreachableTicks;
 
-    /** Asked before each step of a round: false leaves it for later. */
+    /** Steps that this filter rejects are postponed. */
     Predicate<Step> stepFilter = _ -> true;
 
     FairScheduler(World world, Stepper stepper) {
@@ -49,9 +57,6 @@ final class FairScheduler {
         unreachableTicks = new int[world.servers.length];
     }
 
-    /**
-     * Ends all faults: what is off is switched on, what is cut is mended, what is stopped goes on.
-     */
     void repairAllFaults() {
         if (world.disarmPeriod.isPresent()) {
             takeStep(Verb.ARM);
@@ -88,7 +93,10 @@ final class FairScheduler {
         }
     }
 
-    /** It said goodbye, or is about to: its next boot goes on. */
+    /**
+     * Returns whether the server is shutting down or has signed off, so that it needs a reboot to
+     * rejoin.
+     */
     static boolean isShuttingDown(ServerModel server) {
         return server.incarnationState instanceof IncarnationState.Leaving
                 || server.incarnationState instanceof IncarnationState.FinalCleanup
@@ -100,7 +108,7 @@ final class FairScheduler {
                 && registered.failures().quarantined();
     }
 
-    /** All nodes come up, and every VM is created and runs. */
+    /** Starts all nodes, and creates and starts every VM. */
     void startCluster() {
         repairAllFaults();
         for (int round = 0; round < 4; round++) {
@@ -124,10 +132,8 @@ final class FairScheduler {
     }
 
     /**
-     * Every VM comes to be as its user desires.
-     *
-     * @param beforeRound what is done before each round
-     * @throws InvariantViolationException it does not
+     * Runs rounds until every VM is in its desired state.
+     * @throws InvariantViolationException if that state is not reached
      */
     void converge(Runnable beforeRound) {
         int minRounds = 2 * world.config.leaseWaitTicks();
@@ -144,7 +150,6 @@ final class FairScheduler {
         });
     }
 
-    /** One tick, with all that happens in it. */
     void runRound() {
         recoverEntities();
         takeStep(Verb.LOOK);
@@ -175,7 +180,8 @@ final class FairScheduler {
 
     private void recoverEntities() {
         for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
-            // Sharding leaves one of them, and not always the one that knows all.
+            // Keep only one instance, as Pekko sharding does. The surviving instance may have stale
+            // state.
             if (world.instanceCount(world.entityId(entityIndex)) > 1) {
                 takeStep(Verb.STOP, entityIndex, 0);
             }
@@ -192,7 +198,6 @@ final class FairScheduler {
         }
     }
 
-    /** What the arbiters' membership sees: one that is away for a while is missed. */
     private void detectFailures() {
         for (var server : world.servers) {
             int node = server.nodeIndex();
@@ -209,7 +214,6 @@ final class FairScheduler {
         }
     }
 
-    /** Its node's process is dead and may come back, and what it runs is there. */
     private boolean hasOnlyNodeProcessCrashed(ServerModel server) {
         return server.poweredOn
                 && world.jvmStates[server.nodeIndex()] == JvmState.DOWN
@@ -217,7 +221,7 @@ final class FairScheduler {
                 && !server.hypervisor.qemus.isEmpty();
     }
 
-    /** What guests do, and what the halves of pairs see of each other. */
+    /** Lets each guest write to its disk, and lets each replica check its peer. */
     private void stepPairs() {
         for (var server : world.servers) {
             for (int vm = 0; vm < world.config.vms().size(); vm++) {
@@ -245,7 +249,7 @@ final class FairScheduler {
         }
     }
 
-    /** Whatever is on its way arrives, and whatever is being done is done. */
+    /** Delivers all messages and completes all pending operations. */
     private void settle() {
         int deliveredCount = 0;
         boolean progressed = true;
@@ -272,7 +276,10 @@ final class FairScheduler {
         }
     }
 
-    /** Whether a second one sees that it is in lockstep; it looks many times in a tick. */
+    /**
+     * Lets each synced secondary detect that lockstep has begun. This happens without delay,
+     * because a real server polls many times per tick.
+     */
     private boolean detectLockstep(ServerModel server) {
         boolean detected = false;
         for (int i = 0; i < server.hypervisor.qemus.size(); i++) {

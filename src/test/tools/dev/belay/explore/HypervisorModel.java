@@ -14,11 +14,15 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** What runs on a server, and the hypervisor that starts and ends it, as the QEMU adapter does. */
+/**
+ * Models the VM processes (replicas) on a server, and the hypervisor adapter that starts and
+ * terminates them. Each replica has a watchdog, which pauses or kills it when the server's lease
+ * expires. A disabled {@link Rule} makes the model misbehave on purpose.
+ */
 final class HypervisorModel {
     final List<QemuModel> qemus;
 
-    /** Ended while no process of the node looked. */
+    /** The replicas that exited while the node process was down. */
     final Set<RunRight> unreportedExits;
 
     private final ServerModel server;
@@ -53,12 +57,11 @@ final class HypervisorModel {
         return null;
     }
 
-    /** In place of what it was. */
     void update(QemuModel updated) {
         qemus.replaceAll(qemu -> qemu.runRight().equals(updated.runRight()) ? updated : qemu);
     }
 
-    /** Its guest's CPUs run, and what it sends gets out. */
+    /** Returns whether the guest is running and its output reaches the network. */
     boolean isActive(World world, QemuModel qemu) {
         return !qemu.isStopped()
                 && isOutputOpen(world, qemu)
@@ -66,7 +69,7 @@ final class HypervisorModel {
                         || new PairModel(world, server).emitsOutput(qemu));
     }
 
-    /** What comes to its tap gets out. */
+    /** Returns whether the packet filter passes the guest's output. */
     boolean isOutputOpen(World world, QemuModel qemu) {
         return !qemu.outputBlocked()
                 && (qemu.outputOpenUntil() > server.clock(world)
@@ -98,7 +101,10 @@ final class HypervisorModel {
         qemus.replaceAll(qemu -> qemu.extendedByGrant(deadline));
     }
 
-    /** The leashes that are due act, whatever the node's process does. */
+    /**
+     * Pauses or kills the replicas whose deadline has passed. Watchdogs fire even while the node
+     * process is down.
+     */
     void fireWatchdogs(World world) {
         if (!server.config.isEnabled(Rule.LEASH)) {
             return;
@@ -136,10 +142,12 @@ final class HypervisorModel {
     }
 
     /**
-     * @param outcome 0 done, 1 failed, 2 failed and something was left
+     * Completes a pending operation.
+     * @param outcome 0 for success, 1 for failure, or 2 for a failure that leaves a process or
+     * partial state behind
      */
     void complete(World world, PendingWork work, int outcome) {
-        // Those of a pair may have several steps.
+        // Sync and GoSolo have several stages, and stay pending until their last stage completes.
         if (!(work instanceof PendingWork.Sync || work instanceof PendingWork.GoSolo)) {
             server.pendingWork.remove(work);
         }
@@ -206,7 +214,10 @@ final class HypervisorModel {
         server.onIncarnationInput(world, new IncarnationInput.Reattached());
     }
 
-    /** Of a second one no packet gets out; a raise is undone. */
+    /**
+     * Reattaches to a replica after a node restart, and returns its role. A secondary's output is
+     * blocked, and an unfinished sync is undone.
+     */
     private QemuRole reattach(QemuModel qemu) {
         var role = qemu.role();
         boolean blocksOutput =
@@ -271,7 +282,9 @@ final class HypervisorModel {
         return false;
     }
 
-    /** Whether its disk here is one. */
+    /**
+     * Prepares the local disk copy for booting, and returns false if it is incomplete or missing.
+     */
     private boolean prepareDisk(World world, RunRight runRight, DiskHistory history) {
         if (!server.config.hasPairs()) {
             return true;

@@ -5,20 +5,26 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.explore.Step.Verb;
 import java.util.List;
 
-/** From where a search takes all orders. */
+/**
+ * The states from which the model checker's exhaustive search can start. The names are the values
+ * of {@code --from}.
+ */
 enum InitialState {
-    /** Everything runs as desired; at level SYSTEM in lockstep. */
+    /** Every VM is running. Lockstep VMs have a synced secondary. */
     RUNNING("that is running"),
-    /** A second server was granted its right, and nothing has been done about it yet. */
+    /** A secondary has been assigned, but its sync has not started. */
     RAISING("that is about to sync"),
-    /** The wire between the two is cut; both have closed their output, and ask. */
+    /**
+     * The link between the primary and the secondary is cut. Each has blocked its network output
+     * and has asked to continue alone.
+     */
     PARTED("whose primary and secondary are disconnected"),
-    /** Its server is to be empty, and another one was granted its right to take it. */
+    /** The VM's server is being evacuated, and a migration target has been assigned. */
     MIGRATING("that is about to be migrated");
 
     static final List<InitialState> PAIR_STATES = List.of(RUNNING, RAISING, PARTED);
 
-    /** Until its copy of the disks is given up and it is asked elsewhere. */
+    /** Enough scheduler rounds to reach the {@link #MIGRATING} state. */
     private static final int MAX_ROUNDS = 12;
 
     private final String description;

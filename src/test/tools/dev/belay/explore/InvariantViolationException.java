@@ -1,6 +1,6 @@
 package dev.belay.explore;
 
-/** A law of {@link Invariants} does not hold; the message says which and how. */
+/** Thrown when a simulated cluster violates one of the {@link Invariants}. */
 final class InvariantViolationException extends RuntimeException {
     InvariantViolationException(String message) {
         super(message);

@@ -13,19 +13,22 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What must hold. That epochs never fall and that a replay gives the live state is checked where it
- * may break.
+ * The safety and liveness invariants of a simulated cluster. A replica is a VM's process on one
+ * server. It is active if its output can reach clients, and it needs the VM's current {@link
+ * RunRight}.
+ *
+ * <p>Two further invariants are checked when events are stored: epochs never decrease, and
+ * replaying the journal yields the live state.
  */
 final class Invariants {
-    /** How the law that holds in the end is told. */
     static final String LIVENESS_VIOLATION = "desired state not reached";
 
     private Invariants() {}
 
     /**
-     * After every step: never two active copies of a VM, and none that is active although the
-     * journal has given its right to another already. The second is the earlier sign: no start
-     * before the proof.
+     * Checks safety after each step. A VM must never have two active replicas. A replica must also
+     * not be active after its run right has been reassigned; this catches a premature failover even
+     * before the new replica runs.
      */
     static void check(World world) {
         for (int vm = 0; vm < world.config.vms().size(); vm++) {
@@ -70,7 +73,7 @@ final class Invariants {
         }
     }
 
-    /** The guest waits for its copy until the journal has outdated that. */
+    /** Checks that a mirror has every acknowledged write until the journal marks it outdated. */
     private static void checkMirrorIsUpToDate(World world, VmState.Present state, int vm) {
         var mirror =
                 state instanceof VmState.Running r ? r.vm().mirror() : Optional.<RunRight>empty();
@@ -81,7 +84,10 @@ final class Invariants {
         }
     }
 
-    /** Or the VM would never start again where its newest bytes are. */
+    /**
+     * Checks a disk copy that the journal lists as up to date. If its server marks it as
+     * incomplete, the VM could never start from it.
+     */
     private static void checkCopyIsComplete(World world, int server, int vm) {
         if (world.diskCopies.isIncomplete(server, vm)) {
             throw new InvariantViolationException(
@@ -98,8 +104,8 @@ final class Invariants {
     }
 
     /**
-     * Who holds the right is heard, and one that lost only as long as it says nothing that the
-     * winner does not say, too.
+     * Checks that this replica may send output. Either it or its connected lockstep peer must hold
+     * the current run right.
      */
     static void checkOutputAllowed(World world, ServerModel server, QemuModel qemu) {
         var state = world.journal.vm(world.config.vmIndex(qemu.runRight().vm()));
@@ -127,7 +133,10 @@ final class Invariants {
         }
     }
 
-    /** As its level asks of a VM whose disks are mirrored. */
+    /**
+     * Returns whether the VM has a lockstep secondary or a mirror, as its protection level
+     * requires.
+     */
     static boolean isReplicated(VmState state) {
         return switch (state) {
             case VmState.Lockstep pair -> pair.vm().spec().level() == ProtectionLevel.SYSTEM;
@@ -138,7 +147,10 @@ final class Invariants {
         };
     }
 
-    /** Empty when every VM is as desired and every server keeps memory for just those it runs. */
+    /**
+     * Describes each VM that is not in its desired state, and each unexpected or missing process or
+     * memory reservation. Returns empty if there are none.
+     */
     static Optional<String> livenessViolation(World world) {
         var deviations = findDeviations(world);
         return deviations.isEmpty() ? Optional.empty() : Optional.of(LIVENESS_VIOLATION + ": " + deviations);

@@ -21,9 +21,10 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the quorum has stored: for each persistence id how many events there are and what they add
- * up to, and the facts that guards are checked against. Appends are atomic: that is the promise of
- * the replicated log, which has tests of its own.
+ * Models the replicated journal. It holds the state and sequence number of each VM entity and
+ * server entity. It also tracks the status of each server's incarnation (generation number), which
+ * it needs to check the preconditions (guards) of events. Appends are assumed to be atomic; the
+ * real journal's tests verify that.
  */
 final class JournalModel {
     private final WorldConfig config;
@@ -35,10 +36,13 @@ final class JournalModel {
     private final Incarnation[] fencedIncarnations;
     private final Incarnation[] suspectIncarnations;
 
-    /** Servers whose disks are called up to date although they are not; without a rule only. */
+    /**
+     * For each VM, the servers whose stale disk copies wrongly count as up to date. This is empty
+     * unless a {@link Rule} is disabled.
+     */
     private final List<Set<ServerName>> falselyUpToDate;
 
-    /** Every step that a state has taken is added here, if somebody asks for that. */
+    /** If set, collects every state transition. */
     @Nullable Set<String> transitions;
 
     JournalModel(WorldConfig config) {
@@ -82,7 +86,10 @@ final class JournalModel {
         return servers[server];
     }
 
-    /** As an arbiter takes it that does not heed {@link Rule#WINNERS_LEG_ONLY} and the like. */
+    /**
+     * Returns the VM's state as its entity sees it. If a rule such as {@link Rule#WINNERS_LEG_ONLY}
+     * is disabled, some stale disk copies are marked as up to date.
+     */
     VmState stateSeenByEntity(int vm, VmState state) {
         var staleServers = falselyUpToDate.get(vm);
         return staleServers.isEmpty() || !(state instanceof VmState.Present present)
@@ -121,7 +128,7 @@ final class JournalModel {
         return latestIncarnations[server];
     }
 
-    /** Whether this incarnation is the newest, and not fenced. */
+    /** Returns whether this incarnation is the latest and is not fenced. */
     boolean isCurrent(int server, Incarnation incarnation) {
         return incarnation.equals(latestIncarnations[server]) && incarnation.isAfter(fencedIncarnations[server]);
     }
@@ -130,13 +137,13 @@ final class JournalModel {
         return isCurrent(server, incarnation) && incarnation.equals(suspectIncarnations[server]);
     }
 
-    /** Whether it gets rights and leases. */
+    /** Returns whether this incarnation may renew its lease and be assigned VMs. */
     boolean mayGrant(int server, Incarnation incarnation) {
         return isCurrent(server, incarnation)
                 && !(isSuspect(server, incarnation) && config.isEnabled(Rule.DOUBT_REFUSES));
     }
 
-    /** Newest and not fenced, as a granter that reads now would remember it. */
+    /** Returns each server's latest incarnation, or {@code NONE} if it is fenced. */
     Incarnation[] currentIncarnations() {
         var current = latestIncarnations.clone();
         for (int i = 0; i < current.length; i++) {
@@ -172,10 +179,9 @@ final class JournalModel {
     }
 
     /**
-     * Null when it is stored, otherwise why it is refused.
-     *
-     * @param expectedSeq how many events the writer knows of
-     * @throws InvariantViolationException a law is broken by what was stored
+     * Appends the events atomically.
+     * @return null on success, otherwise the reason for the rejection
+     * @throws InvariantViolationException if a stored event violates an invariant
      */
     @Nullable String append(EntityId entityId, int expectedSeq, List<Object> events) {
         if (expectedSeq != sequenceNr(entityId) && config.isEnabled(Rule.TEST_AND_SET)) {
@@ -252,7 +258,7 @@ final class JournalModel {
         };
     }
 
-    /** As it stands, for telling worlds apart: how it came to that does not matter. */
+    /** Returns the current state without its history, for detecting equivalent states. */
     List<Object> stateKey() {
         var key = new Object[vms.length + servers.length * 3];
         int k = 0;

@@ -8,7 +8,11 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.model.Incarnation;
 import java.util.List;
 
-/** Something on its way. Servers and VMs by their number in {@link WorldConfig}. */
+/**
+ * A message in flight on the model checker's simulated network. Servers and VMs are identified by
+ * their index in {@link WorldConfig}. {@link ToVm} and {@link ToServer} go to the entity
+ * (event-sourced actor) of a VM or server. {@link ToNode} goes to the process on the server itself.
+ */
 sealed interface Message {
     record ToVm(int vm, VmInput input) implements Message {}
 
@@ -18,24 +22,21 @@ sealed interface Message {
 
     record CommandToNode(int server, VmAction.ReplicaCommand command) implements Message {}
 
+    /** Notifies a server that its request to join was accepted. */
     record Welcome(int server, ServerState.Server admitted) implements Message {}
 
     /**
-     * The journal's answer to a server that asked for its lease.
-     *
-     * @param requestedAt when it asked, on its own clock
+     * The journal's reply to a lease request.
+     * @param requestedAt the time of the request on the server's clock
      */
     record LeaseReply(int server, Incarnation incarnation, boolean granted, int requestedAt)
             implements Message {}
 
-    /** An append that its writer has given up, and that may still be stored. */
+    /** A journal append whose writer has timed out. It may still be committed. */
     record LateAppend(EntityId entityId, int expectedSeq, List<Object> events) implements Message {}
 
-    /** A persistence id. */
     record EntityId(boolean isVm, int index) {}
 
-    /**
-     * @param from the node that sent it
-     */
+    /** A message with its ID and the index of the sending node. */
     record Envelope(int id, int from, Message message) {}
 }

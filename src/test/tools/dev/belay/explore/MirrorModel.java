@@ -5,7 +5,10 @@ import dev.belay.decision.replica.ReplicaInput;
 import dev.belay.model.RunRight;
 import org.jspecify.annotations.Nullable;
 
-/** How a guest's writes reach the copy of its disks on another server, or do not. */
+/**
+ * Models the synchronous replication of a guest's disk writes to its mirror, which is a disk copy
+ * on another server.
+ */
 final class MirrorModel {
     private final World world;
     private final ServerModel localServer;
@@ -19,7 +22,6 @@ final class MirrorModel {
         return qemu.role().peer().orElseThrow();
     }
 
-    /** The server of its copy, if anything goes over the way there. */
     private @Nullable ServerModel reachableMirrorServer(QemuModel qemu) {
         var mirrorServer = world.servers[world.config.serverIndex(mirrorOf(qemu).server())];
         boolean isLinkOpen =
@@ -28,7 +30,6 @@ final class MirrorModel {
         return isLinkOpen && world.areConnected(localServer.index, mirrorServer.index) ? mirrorServer : null;
     }
 
-    /** What is written reaches its copy. */
     boolean canReachMirror(QemuModel qemu) {
         var mirrorServer = reachableMirrorServer(qemu);
         var mirror = mirrorServer == null ? null : mirrorServer.hypervisor.find(mirrorOf(qemu));
@@ -39,7 +40,7 @@ final class MirrorModel {
                         || mirror.role().equals(new QemuRole.MigrationReceived(qemu.runRight())));
     }
 
-    /** It is on its way to the copy: {@link #replicateWrites} tells whether it gets there. */
+    /** Throws if the guest's write would reach a disk that another running guest also uses. */
     void checkForSecondWriter(QemuModel qemu) {
         var mirrorServer = world.config.isEnabled(Rule.LOCKED_OUT) ? null : reachableMirrorServer(qemu);
         if (mirrorServer == null) {
@@ -55,7 +56,7 @@ final class MirrorModel {
         }
     }
 
-    /** Whether its guest hears that what it wrote is written; until then nobody knows of it. */
+    /** Replicates the pending writes, and returns whether they may be acknowledged to the guest. */
     boolean replicateWrites(QemuModel qemu) {
         if (qemu.isStopped()) {
             return false;
@@ -74,9 +75,8 @@ final class MirrorModel {
     }
 
     /**
-     * That a write hangs or failed. Its copy may be reached again later, unless it fell silent.
-     *
-     * @param spuriousFailure it failed although the copy is there
+     * Reports the mirror as lost if a write cannot reach it, and returns whether a loss was
+     * reported. Unlike a heartbeat timeout, this does not close the connection.
      */
     boolean checkReplication(QemuModel qemu, boolean spuriousFailure) {
         if (qemu.isStopped() || localServer.hasProblem(qemu.runRight()) || (!spuriousFailure && canReachMirror(qemu))) {

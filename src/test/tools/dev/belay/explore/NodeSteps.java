@@ -4,7 +4,10 @@ import dev.belay.decision.VmInput;
 import dev.belay.explore.World.JvmState;
 import java.util.List;
 
-/** What happens to nodes and to the processes on servers. */
+/**
+ * Applies the simulation steps that affect nodes and their processes; see {@link Step.Verb} for
+ * their meaning. Each method returns whether its step was applicable.
+ */
 final class NodeSteps {
     private final World world;
     private final EntityRuntime entityRuntime;
@@ -14,7 +17,6 @@ final class NodeSteps {
         this.entityRuntime = entityRuntime;
     }
 
-    // ---- nodes
 
     boolean applyNodeStep(Step step) {
         int node = step.a();
@@ -88,7 +90,10 @@ final class NodeSteps {
         return true;
     }
 
-    /** Clocks run apart, but not more than the margin allows for. */
+    /**
+     * Shifts a clock by one tick. Drift is rate-limited, so that it stays within the lease's safety
+     * margin.
+     */
     private boolean driftClock(int node, int ticks) {
         if (world.ticksSinceDrift[node] < world.config.minDriftInterval() || Math.abs(ticks) != 1) {
             return false;
@@ -101,7 +106,6 @@ final class NodeSteps {
         return true;
     }
 
-    // ---- processes
 
     boolean applyProcessStep(Step step) {
         var server = world.servers[step.a()];
@@ -127,7 +131,8 @@ final class NodeSteps {
             case STOP_LEASH -> replace(qemus, step.b(), qemu, qemu.withWatchdog(QemuModel.WatchdogState.STOPPED));
             case CONTINUE_LEASH -> replace(qemus, step.b(), qemu, qemu.withWatchdog(QemuModel.WatchdogState.RUNNING));
             case KILL_LEASH -> {
-                // QEMU's parent: its death is QEMU's.
+                // The watchdog ("leash") is QEMU's parent. If the watchdog dies, the kernel kills
+                // QEMU.
                 if (world.config.isEnabled(Rule.LEASH)) {
                     server.hypervisor.kill(world, qemu, VmInput.Cause.DIED);
                 } else {
@@ -140,7 +145,7 @@ final class NodeSteps {
                 yield true;
             }
             case POWERS_OFF -> {
-                // Two in lockstep end together: what the second one does first is not heard.
+                // Lockstep replicas power off together, so only the primary reports it.
                 if (qemu.role().isPrimary()) {
                     entityRuntime.onGuestPoweredOff(server, qemu);
                 } else if (!qemu.role().isSecondary()) {
@@ -161,7 +166,10 @@ final class NodeSteps {
         return !before.equals(after);
     }
 
-    /** What was asleep goes on at once; what is due is done with the next tick. */
+    /**
+     * Suspends or resumes all processes on the server. Resumed guests run immediately, whereas
+     * watchdogs with expired deadlines fire only on the next tick.
+     */
     private boolean setSuspended(ServerModel server, boolean suspended) {
         int node = server.nodeIndex();
         if (world.jvmStates[node] == (suspended ? JvmState.PAUSED : JvmState.UP)) {

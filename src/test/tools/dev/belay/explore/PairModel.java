@@ -11,8 +11,13 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a server's hypervisor does with halves of pairs, as the QEMU adapter does, and how COLO
- * holds back what a primary says.
+ * Models one server's hypervisor operations on a pair. A pair is a VM's two replicas on two
+ * servers. The operations are preparing a secondary, syncing it, and continuing alone ("going
+ * solo"). This class also models how COLO, QEMU's lockstep mode, buffers the primary's output.
+ *
+ * <p>A mirror is a secondary that holds only the disks. A guest whose local disk has failed borrows
+ * the mirror's disks, and the mirror is then called the lender. In each operation, an {@code
+ * outcome} of 0 simulates success, and 1 and 2 simulate different failures.
  */
 final class PairModel {
     private static final PairAddress LOCKSTEP_ADDRESS = new PairAddress("192.0.2.1", 1, 2, List.of());
@@ -29,9 +34,8 @@ final class PairModel {
         qemus = localServer.hypervisor.qemus;
     }
 
-    // ---- how the two are to each other
+    // Connectivity
 
-    /** The process of that right, wherever it is. */
     private @Nullable QemuModel findOnAnyServer(RunRight runRight) {
         var server = serverOf(runRight);
         return server.poweredOn ? server.hypervisor.find(runRight) : null;
@@ -45,7 +49,7 @@ final class PairModel {
         return world.areConnected(localServer.index, serverOf(runRight).index);
     }
 
-    /** Their connections stand, whether or not anything goes over them. */
+    /** Returns whether the replica is connected to its peer, even if either is paused. */
     boolean isConnected(QemuModel qemu) {
         var peerRunRight = qemu.role().peer();
         var peer = peerRunRight.isPresent() && canReach(peerRunRight.get()) ? findOnAnyServer(peerRunRight.get()) : null;
@@ -56,21 +60,20 @@ final class PairModel {
                         : qemu.role().isSecondary() && peer.role().isPrimary());
     }
 
-    /** What one of them does the other one does, too. */
     private boolean isReplicating(QemuModel qemu) {
         return isConnected(qemu)
                 && !qemu.isStopped()
                 && !Objects.requireNonNull(findOnAnyServer(qemu.role().peer().orElseThrow())).isStopped();
     }
 
-    /** What its guest says comes as far as its tap. */
+    /** Returns whether the guest's output reaches its tap device. */
     boolean emitsOutput(QemuModel qemu) {
         return switch (qemu.role()) {
             case QemuRole.Alone _, QemuRole.SyncSource _, QemuRole.TakingOver _ -> !qemu.isStopped();
             case QemuRole.UnconfirmedPrimary _, QemuRole.Primary _ ->
                     !qemu.isStopped()
                             && (isReplicating(qemu) || !world.config.isEnabled(Rule.HELD_FOR_THE_SECOND));
-            // What hangs is a write, not the guest.
+            // Losing a mirror blocks only disk writes. The guest keeps running.
             case QemuRole.UnconfirmedMirrored _, QemuRole.Mirrored _, QemuRole.Borrowing _ -> !qemu.isStopped();
             case QemuRole.SyncTarget _,
                     QemuRole.UnconfirmedSecondary _,
@@ -85,9 +88,9 @@ final class PairModel {
         };
     }
 
-    // ---- what the guest does
+    // Guest activity
 
-    /** Its guest writes. False: nothing changed. */
+    /** Simulates a disk write by the guest. */
     void write(QemuModel qemu) {
         int vm = world.config.vmIndex(qemu.runRight().vm());
         var role = qemu.role();
@@ -119,7 +122,7 @@ final class PairModel {
         return serverOf(qemu.role().peer().orElseThrow());
     }
 
-    /** The outside world hears of what it has written, if it hears it. */
+    /** Acknowledges the guest's writes to clients, if its output can reach them. */
     void acknowledgeWrites(QemuModel qemu) {
         int vm = world.config.vmIndex(qemu.runRight().vm());
         if (qemu.role().waitsForMirror() && !new MirrorModel(world, localServer).replicateWrites(qemu)) {
@@ -137,7 +140,7 @@ final class PairModel {
         world.diskCopies.acknowledgeWrites(diskServerIndex(qemu), vm);
     }
 
-    /** The server whose disk its guest uses. */
+    /** Returns the index of the server whose disk the guest uses. */
     private int diskServerIndex(QemuModel qemu) {
         return qemu.role() instanceof QemuRole.Borrowing ? peerServer(qemu).index : localServer.index;
     }
@@ -152,7 +155,7 @@ final class PairModel {
         }
     }
 
-    /** COLO's own clean-up: what was held for the second one gets out. */
+    /** Models COLO's cleanup, which releases the primary's buffered output. */
     void flushBufferedOutput(QemuModel qemu) {
         int vm = world.config.vmIndex(qemu.runRight().vm());
         if (qemu.role().isPrimary()
@@ -164,11 +167,9 @@ final class PairModel {
         }
     }
 
-    // ---- what the hypervisor is told to do
+    // Hypervisor operations
 
-    /**
-     * @param outcome as of {@link HypervisorModel#complete}
-     */
+    /** Starts a secondary. See {@link HypervisorModel#complete} for the outcomes. */
     void prepare(PendingWork.PrepareSecondary work, int outcome) {
         var runRight = work.runRight();
         localServer.pendingWork.remove(work);
@@ -204,7 +205,7 @@ final class PairModel {
         }
     }
 
-    /** Beside a copy of disks there comes to be room for its guest, or none any more. */
+    /** Turns a mirror into a migration target, or back. */
     private void repurposeMirror(QemuModel existing, PendingWork.PrepareSecondary work) {
         var primary = work.primary();
         if (work.purpose() == PairPurpose.MIGRATION
@@ -217,7 +218,10 @@ final class PairModel {
         }
     }
 
-    /** Outcome 2: the other one has all of it, and nobody here knows, so it goes on. */
+    /**
+     * Migrates a guest to the server whose disks it uses. With outcome 2, the target receives the
+     * guest, but the source sees a failure and keeps running.
+     */
     private void migrateToLender(PendingWork.Sync work, QemuModel qemu, int outcome) {
         var peer = canReach(work.secondary()) ? findOnAnyServer(work.secondary()) : null;
         boolean isTargetReady =
@@ -240,7 +244,10 @@ final class PairModel {
                                 work.runRight(), work.secondary(), "it broke off", true));
     }
 
-    /** Outcome 2: it failed, and could not be undone. */
+    /**
+     * Performs the next stage of a sync. Outcome 1 is a failure, and 2 is a failure that cannot be
+     * undone.
+     */
     void advanceSync(PendingWork.Sync work, int outcome) {
         var qemu = localServer.hypervisor.find(work.runRight());
         if (qemu == null) {
@@ -289,7 +296,7 @@ final class PairModel {
                 && peer.role().equals(work.expectedTargetRole());
     }
 
-    /** The last step: from here on both have everything. */
+    /** Finishes copying, after which both servers have the same state. */
     private void finishCopy(PendingWork.Sync work, QemuModel qemu) {
         if (!isSecondaryReady(work)) {
             failSync(work, asStandalone(qemu), true);
@@ -312,7 +319,6 @@ final class PairModel {
                                         : new QemuRole.UnconfirmedSecondary(work.runRight())));
     }
 
-    /** A second one's server sees that it is in lockstep. */
     private boolean detectLockstep(RunRight runRight) {
         var qemu = localServer.hypervisor.find(runRight);
         if (qemu == null
@@ -326,7 +332,7 @@ final class PairModel {
         return true;
     }
 
-    /** It is not in lockstep as far as its server knows, and may come to be. */
+    /** Returns whether the secondary should keep waiting, because its sync may still complete. */
     boolean isAwaitingSync(PendingWork.AwaitSync work) {
         var qemu = localServer.hypervisor.find(work.runRight());
         return qemu != null
@@ -340,7 +346,7 @@ final class PairModel {
         return canReach(runRight) && world.isRunning(serverOf(runRight).nodeIndex());
     }
 
-    /** Nothing is said of one that is something else by now. */
+    /** Reports that the secondary is in sync, unless its role has changed. */
     void reportSyncStatus(PendingWork.AwaitSync work, int outcome) {
         var qemu = localServer.hypervisor.find(work.runRight());
         if (outcome != 0 || qemu == null) {
@@ -357,7 +363,8 @@ final class PairModel {
     }
 
     private void completeSync(PendingWork.Sync work, QemuModel qemu) {
-        // What does not reach a copy from here on hangs.
+        // Only lockstep needs this check. A mirror cannot miss a write, because writes now block
+        // while it is unreachable.
         if (work.purpose() == PairPurpose.LOCKSTEP && !isConnected(qemu)) {
             failSync(work, asStandalone(qemu), true);
             return;
@@ -367,7 +374,7 @@ final class PairModel {
         report(new ReplicaInput.SyncCompleted(work.runRight(), work.secondary(), List.of()));
     }
 
-    /** Null: it stays as it is. */
+    /** Reports a failed sync, and stores the updated process unless it is null. */
     private void failSync(PendingWork.Sync work, @Nullable QemuModel updated, boolean rolledBack) {
         localServer.pendingWork.remove(work);
         if (updated != null) {
@@ -376,7 +383,7 @@ final class PairModel {
         report(new ReplicaInput.SyncFailed(work.runRight(), work.secondary(), "it broke off", rolledBack));
     }
 
-    /** Its guest leaves this server's disk. */
+    /** Switches the guest from the local disk to its mirror. */
     void borrow(PendingWork.BorrowDisks work, int outcome) {
         var qemu = localServer.hypervisor.find(work.runRight());
         if (qemu != null
@@ -402,7 +409,10 @@ final class PairModel {
         updateQemu(qemu.withRole(new QemuRole.Borrowing(qemu.role().peer().orElseThrow(), false)));
     }
 
-    /** Where the journal has no say, it does so at once. */
+    /**
+     * Switches the guest to its mirror without waiting for the journal, if {@link
+     * Rule#OWN_DISK_OUTDATED_FIRST} is disabled.
+     */
     void onDiskFailure(QemuModel qemu) {
         if (qemu.role() instanceof QemuRole.Mirrored
                 && !world.config.isEnabled(Rule.OWN_DISK_OUTDATED_FIRST)) {
@@ -410,7 +420,7 @@ final class PairModel {
         }
     }
 
-    /** What an earlier process of the node left in the middle. */
+    /** Undoes a sync that an earlier node process left unfinished. */
     void undoSync(PendingWork.UndoSync work, int outcome) {
         localServer.pendingWork.remove(work);
         var qemu = localServer.hypervisor.find(work.runRight());
@@ -427,7 +437,7 @@ final class PairModel {
 
     void goSolo(PendingWork.GoSolo work, int outcome) {
         var runRight = work.runRight();
-        // Whatever else is being done with it gives up for that.
+        // Continuing alone cancels any sync in progress.
         localServer.pendingWork.removeIf(
                 pending -> pending instanceof PendingWork.Sync sync && sync.runRight().equals(runRight));
         var qemu = localServer.hypervisor.find(runRight);
@@ -478,12 +488,11 @@ final class PairModel {
         report(new ReplicaInput.WentSolo(work.runRight(), work.loser(), List.of()));
     }
 
-    // ---- what is noticed
+    // Failure detection
 
     /**
-     * That the other one is gone, that QEMU hangs, or that they are in lockstep.
-     *
-     * @param spuriousFailure its connections fail although the other one is there
+     * Checks for a lost peer, a hung QEMU and the start of lockstep. Returns whether any of these
+     * was detected.
      */
     boolean checkReplication(QemuModel qemu, boolean spuriousFailure) {
         if (qemu.role() instanceof QemuRole.UnconfirmedSecondary) {
@@ -508,14 +517,20 @@ final class PairModel {
         return true;
     }
 
-    /** It stood while nobody here knew what the other one did: mute, it asks who goes on. */
+    /**
+     * Handles a lockstep replica that resumes after a pause. Its peer may have taken over in the
+     * meantime, so the peer is treated as lost.
+     */
     void onResumed(QemuModel qemu) {
         if (qemu.role().isLockstepConfirmed() && world.config.isEnabled(Rule.WAKES_MUTE)) {
             onPeerLost(qemu.runRight(), qemu.role().peer().orElseThrow());
         }
     }
 
-    /** It closes its output and asks whether it goes on alone. */
+    /**
+     * Blocks the replica's output and reports the loss. The VM's entity then decides which replica
+     * continues.
+     */
     void onPeerLost(RunRight runRight, RunRight peer) {
         var qemu = localServer.hypervisor.find(runRight);
         if (qemu != null

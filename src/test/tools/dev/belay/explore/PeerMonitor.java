@@ -6,11 +6,12 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * One half of a pair that listens to the other, with the shipped {@link PeerSilenceDetector}: a tick counts
- * as a second.
- *
- * @param detector empty: nothing was heard of the other one yet, which may not run in lockstep
- * @param pendingVouch when it asked for what the other one has vouched for, and has not heard of yet
+ * Models how a replica monitors its peer's heartbeats. It wraps the production {@link
+ * PeerSilenceDetector}, with one second per tick.
+ * @param detector empty on a secondary until the first heartbeat arrives, because the primary may
+ * not be in lockstep yet
+ * @param pendingVouch the tick at which this replica asked its peer to vouch (to confirm that
+ * lockstep is intact), if the reply is still in flight
  */
 record PeerMonitor(ActivePair pair, Optional<PeerSilenceDetector> detector, Optional<Integer> pendingVouch) {
     private static final Duration TIMEOUT = Duration.ofSeconds(WorldConfig.HEARTBEAT_TIMEOUT_TICKS);
@@ -24,7 +25,7 @@ record PeerMonitor(ActivePair pair, Optional<PeerSilenceDetector> detector, Opti
                 Optional.empty());
     }
 
-    /** The same one goes on listening. */
+    /** Returns the previous monitor if the pair is unchanged, and the current monitor otherwise. */
     static PeerMonitor of(PeerMonitor previous, PeerMonitor current) {
         return previous.pair.local().equals(current.pair.local())
                         && previous.pair.peer().equals(current.pair.peer())
@@ -36,7 +37,6 @@ record PeerMonitor(ActivePair pair, Optional<PeerSilenceDetector> detector, Opti
         return Duration.ofSeconds(clock);
     }
 
-    /** Whether it says that it is there to the one of that bond. */
     boolean sendsHeartbeatsTo(ActivePair other) {
         return detector.isPresent()
                 && pair.local().equals(other.peer())
@@ -67,12 +67,11 @@ record PeerMonitor(ActivePair pair, Optional<PeerSilenceDetector> detector, Opti
         return new PeerMonitor(pair, detector, requestedAt);
     }
 
-    /** It has noticed that the other one is gone. */
     boolean hasReportedSilence() {
         return detector.filter(PeerSilenceDetector::reported).isPresent();
     }
 
-    /** With times as they are passed, for telling worlds apart. */
+    /** Returns a copy with relative times, so that equivalent states compare equal. */
     PeerMonitor relativeTo(int clock, int leaseTicks) {
         return new PeerMonitor(
                 pair,

@@ -5,9 +5,9 @@ import dev.belay.decision.replica.ReplicaInput;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 
-/** What a server's hypervisor is about, or what its shell has to hear yet. */
+/** A pending hypervisor operation or notification on a simulated server. */
 sealed interface PendingWork {
-    /** Whether it may fail in two ways, one of which leaves something of it. */
+    /** Returns whether a failure can leave a process or partial state behind. */
     default boolean canFailPartially() {
         return this instanceof Launch || this instanceof PrepareSecondary || this instanceof Sync;
     }
@@ -20,20 +20,17 @@ sealed interface PendingWork {
 
     record CleanUp() implements PendingWork {}
 
-    /** Start one that waits for its primary. */
+    /** Starts a secondary that waits for its primary. */
     record PrepareSecondary(RunRight runRight, RunRight primary, PairPurpose purpose) implements PendingWork {}
 
     /**
-     * Say that the second one's server sees it in lockstep, as soon as it does; a copy of disks is
-     * whole from here on.
+     * Waits on the secondary's server for the sync to complete, and then reports the completion.
      */
     record AwaitSync(RunRight runRight, RunRight primary) implements PendingWork {}
 
     /**
-     * Into lockstep with its second, to a copy of its disks, or all of it to another server, in
-     * several steps.
-     *
-     * @param started the first is done
+     * Copies a VM to a second server in several stages. The purpose is lockstep, disk mirroring or
+     * migration.
      */
     record Sync(RunRight runRight, RunRight secondary, PairPurpose purpose, boolean started)
             implements PendingWork {
@@ -41,12 +38,10 @@ sealed interface PendingWork {
             return new Sync(runRight, secondary, purpose, true);
         }
 
-        /** What the second one is that waits for it. */
         QemuRole expectedTargetRole() {
             return PendingWork.initialTargetRole(purpose, runRight);
         }
 
-        /** Both have everything. */
         QemuRole roleAfterCopy() {
             return switch (purpose) {
                 case LOCKSTEP -> new QemuRole.UnconfirmedPrimary(secondary);
@@ -70,15 +65,18 @@ sealed interface PendingWork {
                 : new QemuRole.SyncTarget(primary);
     }
 
-    /** Go on alone; a second one that takes over needs two steps. */
+    /**
+     * Makes a replica continue without its peer, the {@code loser}. A secondary needs a second
+     * stage to merge its overlay files into its disks.
+     */
     record GoSolo(RunRight runRight, RunRight loser) implements PendingWork {}
 
-    /** Bring its guest over to the disk that the other one keeps for it. */
+    /** Switches the guest from its local disks to the copy on its mirror server. */
     record BorrowDisks(RunRight runRight, RunRight mirror) implements PendingWork {}
 
-    /** Undo the raise that an earlier process of the node left. */
+    /** Undoes a sync that an earlier node process left unfinished. */
     record UndoSync(RunRight runRight) implements PendingWork {}
 
-    /** On its way to the replica's core. */
+    /** Delivers an input to the replica's state machine. */
     record Notify(ReplicaInput input) implements PendingWork {}
 }

@@ -4,18 +4,19 @@ import dev.belay.model.RunRight;
 import io.soabase.recordbuilder.core.RecordBuilder;
 
 /**
- * A replica's processes on a server: QEMU, or the storage daemon that keeps a copy of disks, and
- * the leash that is its parent.
- *
- * @param starting its start was not finished: a process of the node that finds it ends it
- * @param suspended somebody has stopped QEMU (SIGSTOP)
- * @param paused its leash has, as the lease was over
- * @param watchdog whether the leash watches; stopped it neither acts nor hears of grants
- * @param deadline of the leash, on the server's clock
- * @param outputOpenUntil until when the kernel lets the guest's output pass
- * @param role what it is to one on another server
- * @param outputBlocked nothing it sends gets out, whatever is granted
- * @param lockstepCommitted its server knows that the journal says that it is in lockstep
+ * Models one replica together with its watchdog. A replica is a VM's process on one server: QEMU,
+ * or the storage daemon of a disk mirror. The watchdog is its parent process, and pauses or kills
+ * it when the server's lease expires.
+ * @param starting whether the start is unfinished. A node process that restarts kills such
+ * replicas.
+ * @param suspended whether an injected SIGSTOP has stopped the replica
+ * @param paused whether the watchdog has paused the replica
+ * @param watchdog the watchdog's state. A stopped watchdog neither fires nor receives lease grants.
+ * @param deadline when the watchdog fires, by the server's clock
+ * @param outputOpenUntil the tick until which the packet filter passes guest output
+ * @param outputBlocked whether output is blocked regardless of the lease
+ * @param lockstepCommitted whether the server has been notified that the journal has recorded
+ * lockstep
  */
 @RecordBuilder
 record QemuModel(
@@ -32,7 +33,9 @@ record QemuModel(
     enum WatchdogState {
         RUNNING,
         STOPPED,
-        /** Killed, and QEMU lives on; only without {@link Rule#LEASH}. */
+        /**
+         * The watchdog is dead but QEMU survived. This requires {@link Rule#LEASH} to be disabled.
+         */
         KILLED
     }
 
@@ -67,7 +70,7 @@ record QemuModel(
         return new QemuModel(runRight, starting, suspended, value, watchdog, deadline, outputOpenUntil, role, outputBlocked, lockstepCommitted);
     }
 
-    /** Its leash stops it at its deadline and does not kill it. */
+    /** Returns whether the watchdog pauses the replica at its deadline, instead of killing it. */
     boolean mayBePaused() {
         return !starting && !(role instanceof QemuRole.SyncTarget || role instanceof QemuRole.UnconfirmedSecondary);
     }
@@ -88,9 +91,9 @@ record QemuModel(
     }
 
     /**
-     * By somebody else than its leash, which stops it again.
-     *
-     * @param staysPaused whether that leash looks after it, and the gate after both
+     * Applies an injected SIGCONT.
+     * @param staysPaused false to simulate a bug in which the signal also ends a pause by the
+     * watchdog
      */
     QemuModel afterSigcont(boolean staysPaused) {
         return paused && !staysPaused
@@ -107,12 +110,17 @@ record QemuModel(
         return new QemuModel(runRight, starting, suspended, paused, watchdog, deadline, outputOpenUntil, role, outputBlocked, true);
     }
 
-    /** By its partner's word, which wakes nobody. */
+    /**
+     * Extends the deadline because the peer has vouched (confirmed) that lockstep is intact. This
+     * never resumes a paused replica.
+     */
     QemuModel extendedByVouch(int expiry) {
         return paused ? this : extendedByGrant(expiry);
     }
 
-    /** By the quorum's word, which wakes it if its leash had paused it. */
+    /**
+     * Extends the deadline after a lease grant, and resumes the replica if the watchdog paused it.
+     */
     QemuModel extendedByGrant(int leaseExpiry) {
         return QemuModelBuilder.builder(this)
                 .paused(paused && watchdog != WatchdogState.RUNNING)
@@ -121,7 +129,7 @@ record QemuModel(
                 .build();
     }
 
-    /** With times as they are left, for telling worlds apart. */
+    /** Returns a copy with relative times, so that equivalent states compare equal. */
     QemuModel relativeTo(int clock) {
         return QemuModelBuilder.builder(this)
                 .deadline(Math.max(0, deadline - clock))

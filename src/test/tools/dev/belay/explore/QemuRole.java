@@ -5,71 +5,66 @@ import dev.belay.model.RunRight;
 import java.util.Optional;
 
 /**
- * What a QEMU is to one on another server, and what the file beside its manifest says of that: how
- * far it really is only QEMU knows.
+ * The actual replication state of a simulated QEMU. It is more detailed than the role that the node
+ * has persisted. In an "unconfirmed" role, QEMU has reached the state, but the node process has not
+ * observed that yet.
  */
 sealed interface QemuRole {
     record Alone() implements QemuRole {}
 
-    /** The second one is being filled; its guest runs as before. */
+    /** The guest keeps running while it is copied to the secondary. */
     record SyncSource(RunRight secondary) implements QemuRole {}
 
-    /** In lockstep, but not called so yet: for its server the raise still goes on. */
     record UnconfirmedPrimary(RunRight secondary) implements QemuRole {}
 
     record Primary(RunRight secondary) implements QemuRole {}
 
-    /** It has neither memory nor disks yet. */
+    /** A secondary that has received neither memory nor disks yet. */
     record SyncTarget(RunRight primary) implements QemuRole {}
 
-    /** In lockstep, but its server has not seen that yet: its disk counts as half a copy. */
+    /** The secondary's disk copy still counts as incomplete in this role. */
     record UnconfirmedSecondary(RunRight primary) implements QemuRole {}
 
     record Secondary(RunRight primary) implements QemuRole {}
 
-    /** It has taken over, and its newest bytes are above its disk still. */
+    /** A secondary that has taken over, but has not merged its overlay files into its disks yet. */
     record TakingOver(RunRight primary) implements QemuRole {}
 
-    /** Each write waits for its copy, but it is not called mirrored yet. */
     record UnconfirmedMirrored(RunRight secondary) implements QemuRole {}
 
     /**
-     * What its guest writes is acknowledged when its copy has it, too.
-     *
-     * @param disconnected the way to the copy is closed for good: what is written hangs
+     * Writes are acknowledged only once the mirror has them.
+     * @param disconnected whether the connection to the mirror is permanently closed, so that
+     * writes hang
      */
     record Mirrored(RunRight secondary, boolean disconnected) implements QemuRole {}
 
     /**
-     * Its own disk is left for good, and its guest writes to its copy alone.
-     *
-     * @param disconnected as above
+     * The guest has abandoned its local disk and uses only the mirror.
+     * @param lender the mirror whose disks the guest borrows
+     * @param disconnected whether the connection to the mirror is permanently closed
      */
     record Borrowing(RunRight lender, boolean disconnected) implements QemuRole {}
 
-    /** The one that lent it disks has all of its guest: here it stands still for ever. */
+    /** The guest has migrated to the server whose disks it borrowed, and never resumes here. */
     record MigratedToLender(RunRight lender) implements QemuRole {}
 
-    /** A copy of disks, and room for the guest that uses them from elsewhere. */
+    /** A mirror whose disks are borrowed. It is ready for the guest to migrate to its server. */
     record MirrorAwaitingGuest(RunRight primary) implements QemuRole {}
 
-    /** A copy of disks without a guest, whole or not. */
+    /** A process that stores a disk copy and runs no guest. The copy may be incomplete. */
     record Mirror(RunRight primary) implements QemuRole {}
 
-    /**
-     * The other server has all of its guest, which is paused on both. For its own server it is
-     * still being migrated.
-     */
     record UnconfirmedMigrationSent(RunRight secondary) implements QemuRole {}
 
+    /** A migration source that has transferred its guest. The guest is paused on both servers. */
     record MigrationSent(RunRight secondary) implements QemuRole {}
 
-    /** It has all of a guest that ran elsewhere, and waits to be told to go on with it. */
+    /** A migration target that has received the guest. It waits for the command to resume. */
     record MigrationReceived(RunRight primary) implements QemuRole {}
 
     QemuRole ALONE = new Alone();
 
-    /** The other one, when there is one. */
     default Optional<RunRight> peer() {
         return switch (this) {
             case Alone _ -> Optional.empty();
@@ -92,7 +87,10 @@ sealed interface QemuRole {
         };
     }
 
-    /** Nothing it says is let out before the other one has said it, too. */
+    /**
+     * Returns whether this is a lockstep primary, whose output is buffered until the secondary
+     * produces identical output.
+     */
     default boolean isPrimary() {
         return this instanceof UnconfirmedPrimary || this instanceof Primary;
     }
@@ -101,22 +99,23 @@ sealed interface QemuRole {
         return this instanceof UnconfirmedSecondary || this instanceof Secondary;
     }
 
-    /** Nothing it writes is acknowledged before its copy has it. */
     default boolean waitsForMirror() {
         return this instanceof UnconfirmedMirrored || this instanceof Mirrored || this instanceof Borrowing;
     }
 
-    /** It never had a guest's memory, or not yet: there is nothing in it that writes or speaks. */
     default boolean hasNoGuest() {
         return this instanceof SyncTarget || this instanceof Mirror || this instanceof MirrorAwaitingGuest;
     }
 
-    /** It has opened those that the servers share. */
+    /** Returns whether this replica has opened the VM's shared disks. */
     default boolean usesDisks() {
         return !hasNoGuest() && !(this instanceof MigrationReceived);
     }
 
-    /** Its guest stands still until one of the two is told to go on. */
+    /**
+     * Returns whether the guest is paused until the cluster decides whether it resumes on the
+     * source or the target.
+     */
     default boolean isPausedForMigration() {
         return this instanceof UnconfirmedMigrationSent
                 || this instanceof MigrationSent
@@ -124,18 +123,16 @@ sealed interface QemuRole {
                 || this instanceof MigrationReceived;
     }
 
-    /** It is what a raise with that one leads to. */
     default boolean isSyncedWith(RunRight secondary) {
         return (this instanceof Primary || this instanceof Mirrored || this instanceof MigrationSent)
                 && peer().filter(secondary::equals).isPresent();
     }
 
-    /** Its server calls it a half of a pair in lockstep. */
     default boolean isLockstepConfirmed() {
         return this instanceof Primary || this instanceof Secondary;
     }
 
-    /** What the file says to a new process of the node. */
+    /** Returns the role that a restarted node process reads from disk. */
     default ReplicaState.PairRole persistedRole() {
         return switch (this) {
             case Alone _ -> new ReplicaState.Alone();

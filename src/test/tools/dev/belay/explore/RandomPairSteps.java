@@ -4,7 +4,7 @@ import dev.belay.explore.Step.Verb;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
 
-/** What a random run has besides when VMs run on two servers. */
+/** Generates random simulation steps for pairs. A pair is a VM's two replicas on two servers. */
 final class RandomPairSteps {
     private final World world;
     private final RandomGenerator random;
@@ -39,13 +39,17 @@ final class RandomPairSteps {
         return roll == 0 ? 1 : roll == 1 ? 2 : 0;
     }
 
-    /** A copy of memory or disks, or overlays that are written back, take their time. */
+    /**
+     * Decides at random whether to postpone a sync or takeover, because both are slow on real
+     * servers.
+     */
     boolean shouldDelay(PendingWork work) {
         return (work instanceof PendingWork.Sync || work instanceof PendingWork.GoSolo) && random.nextInt(3) == 0;
     }
 
     private Optional<Step> randomFault() {
-        // Of two servers and a witness no two are without a quorum together.
+        // Try to cut a pair off from the quorum while its servers stay connected. With only two
+        // servers this is impossible, because they form a quorum themselves.
         if (world.servers.length > 2 && random.nextInt(4) == 0) {
             return Optional.of(
                     Step.of(

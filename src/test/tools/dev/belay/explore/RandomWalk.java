@@ -13,14 +13,16 @@ import java.util.random.RandomGenerator;
 import java.util.random.RandomGeneratorFactory;
 
 /**
- * One run from a seed: first faults of all kinds, with messages lost, late, doubled and in any
- * order; then everything is healed, and every VM has to come to be as its user desires; then one
- * server is switched off for good, and they have to again.
+ * One seeded random simulation, in three phases. The first injects faults, including lost, delayed,
+ * duplicated and reordered messages. The second repairs all faults, after which every VM must reach
+ * its desired state. The third powers off one server permanently, after which the VMs must recover
+ * again. See {@link Verb} for the steps.
  */
 final class RandomWalk {
     /**
-     * @param steps all that happened until the law broke
-     * @param afterRepair whether the faults were over already
+     * An invariant violation.
+     * @param steps all steps up to the violation
+     * @param afterRepair whether it occurred after the fault phase
      */
     record Violation(String message, List<Step> steps, boolean afterRepair) {}
 
@@ -28,6 +30,7 @@ final class RandomWalk {
     private final World world;
     private final Stepper stepper;
     private final RandomGenerator random;
+    /** The inverse of this run's fault rate: the higher it is, the fewer faults occur. */
     private final int faultRarity;
     private final RandomPairSteps pairSteps;
     private final Set<String> transitions = new TreeSet<>();
@@ -38,7 +41,7 @@ final class RandomWalk {
         world.journal.transitions = transitions;
         stepper = new Stepper(world);
         random = RandomGeneratorFactory.of("L64X128MixRandom").create(seed);
-        // Some runs are full of faults, some have few.
+        // Vary the fault rate between runs.
         faultRarity = 1 << random.nextInt(6);
         pairSteps = new RandomPairSteps(world, random, faultRarity);
     }
@@ -51,7 +54,7 @@ final class RandomWalk {
         return List.copyOf(stepper.takenSteps);
     }
 
-    /** The steps that states have taken, as {@code state -event-> state}. */
+    /** Returns the observed entity transitions, as {@code state -event-> state}. */
     Set<String> transitions() {
         return transitions;
     }
@@ -86,9 +89,7 @@ final class RandomWalk {
         }
     }
 
-    /**
-     * A quorum and a server are enough: the VMs of one that nobody switches on again run elsewhere.
-     */
+    /** Checks that all VMs recover when one server is powered off permanently. */
     private void checkPermanentServerLoss(FairScheduler scheduler) {
         int server = random.nextInt(serverCount());
         scheduler.agentBehavior = FairScheduler.FenceAgentBehavior.values()[random.nextInt(FairScheduler.FenceAgentBehavior.values().length)];
@@ -96,7 +97,7 @@ final class RandomWalk {
         scheduler.converge(() -> {});
     }
 
-    /** What should happen happens, but some of it late, twice, not at all, or in another way. */
+    /** Runs normal rounds, but randomly delays, duplicates, drops or fails their steps. */
     private void runDisturbedRounds(FairScheduler scheduler, int steps) {
         var deliveryTicks = new HashMap<Integer, Integer>();
         scheduler.stepFilter = step -> disturb(deliveryTicks, step);
@@ -107,6 +108,7 @@ final class RandomWalk {
         }
     }
 
+    /** Randomly injects other steps, and returns whether the scheduled step may run now. */
     private boolean disturb(Map<Integer, Integer> deliveryTicks, Step step) {
         int roll = random.nextInt(25 * faultRarity);
         if (roll == 0) {
@@ -160,7 +162,6 @@ final class RandomWalk {
         };
     }
 
-    /** Ticks; most messages have none. */
     private int randomDelayTicks() {
         return random.nextInt(4 + faultRarity) > 0 ? 0 : 1 + random.nextInt(2 * config.leaseWaitTicks());
     }
@@ -178,7 +179,7 @@ final class RandomWalk {
             stepper.take(operatorStep());
             return;
         }
-        // Sharding brings up an entity that is written to.
+        // Pekko sharding restarts a stopped entity on demand.
         int entityIndex = random.nextInt(world.entityCount());
         if (world.instanceCount(world.entityId(entityIndex)) == 0 && random.nextInt(8) == 0) {
             stepper.take(Step.of(Verb.RECOVER, entityIndex, random.nextInt(world.jvmStates.length)));
@@ -236,7 +237,7 @@ final class RandomWalk {
         }
         int size = world.network.size();
         int index = random.nextInt(3) > 0 ? 0 : random.nextInt(size);
-        // The oldest, or any, that can arrive now.
+        // Skip ahead to a deliverable message.
         for (int tries = 0; tries < size && !world.isDeliverable(world.network.get(index)); tries++) {
             index = (index + 1) % size;
         }
@@ -322,7 +323,10 @@ final class RandomWalk {
                 : Step.of(Verb.MAINTAIN, server, random.nextInt(4) == 0 ? 1 : 0);
     }
 
-    /** What an operator does; automatic moves are mostly on, or little would happen. */
+    /**
+     * Returns a random operator action. If automatic failover is disabled, the action always
+     * reenables it, because the walk explores few states without failover.
+     */
     private Step operatorStep() {
         if (world.disarmPeriod.isPresent()) {
             return Step.of(Verb.ARM);
@@ -363,7 +367,7 @@ final class RandomWalk {
         return stepOf(Verb.AGENT, random.nextInt(world.fenceAgentCalls.size()), random.nextInt(3));
     }
 
-    /** One that is truly away. */
+    /** Returns a step that correctly detects an unreachable server, if there is any. */
     private Optional<Step> failureDetectionStep() {
         for (var server : world.servers) {
             if (!world.isRunning(server.nodeIndex()) || world.isIsolated(server.nodeIndex())) {

@@ -5,108 +5,129 @@ import java.util.EnumSet;
 import java.util.Set;
 
 /**
- * What keeps two copies of a VM from being active, and can be taken away to see what then happens.
- * Where a rule lives in a decision it is not switched there: what is around the decision stops
- * doing its part.
+ * The safety rules (see safety.md) that Belay's model checker can disable, to show that each rule
+ * is necessary. Each constant's comment describes what happens <em>without</em> the rule. Disabling
+ * a rule changes only the model, never the production code.
+ *
+ * <p>The names appear in saved traces and on the command line. In them, "leash" means watchdog,
+ * "leg" means disk copy, "doubt" means suspicion, and "gate" means packet filter.
+ *
+ * <p>When a pair of replicas splits, the winner continues alone and the loser is killed. A replica
+ * vouches for its peer by confirming that both still run in lockstep, which extends the peer's
+ * watchdog deadline.
  */
 public enum Rule {
-    /** The journal stores an event whose sequence number is taken. */
+    /** The journal accepts an event with a sequence number that is already used. */
     TEST_AND_SET("1, 4"),
-    /** Actions go out before the journal has stored what they follow from. */
+    /** Actions are sent before their events are committed. */
     STORE_FIRST("4"),
-    /** The journal checks no guards across persistence ids. */
+    /** The journal does not check an event's preconditions on other entities. */
     GUARDS("3"),
-    /** A start that failed is called cleared away although nothing was ended. */
+    /** A failed start is reported although its process has not been terminated. */
     CLEAR_FAILED_STARTS("6"),
-    /** An end that could not be carried out is called done. */
+    /** A failed termination is reported as successful. */
     END_BEFORE_GONE("6"),
-    /** Leases are granted from what a granter remembers. */
+    /** Leases are granted from cached state. */
     FRESH_GRANTS("8"),
-    /** A lease counts from when its grant arrived, not from when it was asked for. */
+    /** A lease starts when the grant arrives, instead of when the request was sent. */
     LEASE_FROM_SENDING("8"),
-    /** The leash does nothing at its deadline. */
+    /** The watchdog does nothing at its deadline. */
     LEASH("9"),
-    /** A grant extends the leashes of every incarnation. */
+    /** A grant extends the watchdog deadlines of all incarnations. */
     LEASH_BY_INCARNATION("9"),
-    /** A process of the node that adopts a replica gives it a whole lease. */
+    /** A restarted node process gives a full lease to each replica that it finds running. */
     ADOPTION_EXTENDS_NOTHING("9"),
-    /** Output stays open without a grant. */
+    /** The packet filter passes guest output without a grant. */
     GATE("10"),
-    /** A start does not look whether the lease is live, and arms the leash afresh. */
+    /** A start skips the lease check and sets a new watchdog deadline. */
     LEASE_BEFORE_START("11"),
-    /** The node passes on orders for any incarnation. */
+    /** The node accepts start commands for any incarnation. */
     RIGHT_INCARNATION("1, 11"),
-    /** A lease is called waited out at once. */
+    /** A lease is treated as expired immediately. */
     WAIT_FOR_THE_LEASE("13"),
-    /** A lease is waited out without the margin for clocks that run apart. */
+    /** The wait for a lease to expire omits the margin for clock drift. */
     MARGIN("13"),
-    /**
-     * An arbiter waits out a server's lease by its own lease terms, and not by those that the
-     * journal keeps with that server.
-     */
+    /** Fencing waits for the deciding node's lease duration, instead of the fenced server's. */
     TERMS_OF_THE_SERVER("13"),
-    /** The waiter counts from its suspicion, not from when the journal stored the fencing. */
+    /** The wait for lease expiry starts before the suspicion of a server is committed. */
     WAIT_FROM_THE_COMMIT("13"),
-    /** The fence agent's word counts before the server is confirmed to be off. */
+    /** The fence agent's reply is trusted before the server is confirmed to be off. */
     SEEN_OFF("15"),
-    /** What was waited out for one doubt about a server proves the next. */
+    /**
+     * Time spent waiting during an earlier suspicion of a server counts toward the next suspicion.
+     */
     DOUBTS_HAVE_NUMBERS("13"),
-    /** A server is fenced at the end of a doubt although its arbiter has heard it meanwhile. */
+    /** A suspect server is fenced even if it has responded in the meantime. */
     HEARD_ENDS_DOUBT("13"),
-    /** What a leash has paused goes on when somebody continues it, and nothing makes it mute. */
+    /** A signal can resume a process that the watchdog paused, and its output is not blocked. */
     STAYS_PAUSED("9"),
-    /** A doubted server gets leases and rights. */
+    /** A suspect server can still renew its lease and be assigned VMs. */
     DOUBT_REFUSES("13"),
-    /** A server is fenced although most of them vanished at once. */
+    /** Servers are fenced even if most of them became unreachable together. */
     FREEZE("16"),
-    /** What was begun on a server is forgotten with the node's process. */
+    /** The highest started epoch is lost when the node process exits. */
     FLOOR_ON_DISK("19"),
-    /** That an incarnation was declared clean is forgotten with the node's process. */
+    /** A node process that restarts forgets that it has cleaned up its incarnation. */
     CLEAN_ON_DISK("1"),
-    /** A node says that it is clean before it has ended everything. */
+    /** A node reports its cleanup as complete before it has terminated all replicas. */
     CLEAN_BEFORE_SUCCESSION("1"),
     /** A shared disk is written without its lock. */
     DISK_LOCK("21"),
-    /** Not a rule, an assumption: the fence agent tells the truth. */
+    /**
+     * The fence agent may falsely report a server as off. Belay assumes that such reports are true,
+     * but cannot enforce it.
+     */
     HONEST_AGENT("15"),
     /**
-     * A primary without its secondary goes on by itself, or acknowledges what its copy lacks,
-     * before the journal says so.
+     * A primary that loses its secondary continues, or acknowledges unreplicated writes, before the
+     * journal allows it.
      */
     HELD_FOR_THE_SECOND("2", ProtectionLevel.SYSTEM),
-    /** A guest whose disk fails goes on over its copy before the journal has outdated that disk. */
+    /**
+     * A guest whose local disk fails continues on its mirror before the journal marks the local
+     * disk outdated.
+     */
     OWN_DISK_OUTDATED_FIRST("2", ProtectionLevel.COMPONENT),
-    /** A guest that left its own disk is back on it with the next process of its node. */
+    /** A guest returns to its outdated local disk when the node process restarts. */
     OWN_DISK_STAYS_OUT("2", ProtectionLevel.COMPONENT),
-    /** Two are said to be in lockstep before the second one's disks are filled. */
+    /** Lockstep is reported before the secondary's disks are synced. */
     LEG_IN_AFTER_SYNC("2, 22", ProtectionLevel.SYSTEM),
-    /** A wrong arbiter: both of a pair are told to go on alone. */
+    /** The VM's entity lets both replicas of a pair continue alone. */
     ONE_GOES_ON("5", ProtectionLevel.SYSTEM),
-    /** The arbiter takes the loser's disk to be as good as the winner's. */
+    /** The loser's disk copy still counts as up to date. */
     WINNERS_LEG_ONLY("5", ProtectionLevel.SYSTEM),
-    /** A replica goes on alone without a live lease, and its leash is armed afresh. */
+    /** A replica continues alone without a valid lease, and gets a new watchdog deadline. */
     LEASE_BEFORE_SOLO("11", ProtectionLevel.SYSTEM),
-    /** In lockstep no lease, leash or gate counts. */
+    /** Lockstep replicas ignore the lease, the watchdog and the packet filter. */
     LEASH_IN_LOCKSTEP("14, 22", ProtectionLevel.SYSTEM),
-    /** A lease that is over counts as the end of a half that may live by the other one's word. */
+    /**
+     * Lease expiry is taken as proof that a lockstep replica has stopped, although its peer may
+     * vouch for it.
+     */
     LEASE_PROOF_OF_A_PAIR("14", ProtectionLevel.SYSTEM),
-    /** A half that its leash has paused goes on by its partner's word. */
+    /** A peer's vouch resumes a replica that the watchdog paused. */
     WOKEN_BY_THE_QUORUM("14", ProtectionLevel.SYSTEM),
-    /** A half that was paused goes on as if nothing had been. */
+    /** A paused lockstep replica resumes without its output being blocked. */
     WAKES_MUTE("10", ProtectionLevel.SYSTEM),
-    /** What a second one wrote before its overlays were written back is forgotten. */
+    /** A secondary's writes are lost if they have not been merged from its overlays. */
     OVERLAYS_ARE_DISK("18", ProtectionLevel.SYSTEM),
-    /** The loser still reaches the disk of the second one that took over. */
+    /** The loser can still write to the disk of the secondary that took over. */
     LOCKED_OUT("19", ProtectionLevel.SYSTEM),
-    /** After both were lost and one started, the other's disk still counts as up to date. */
+    /**
+     * After both replicas are lost and the VM restarts on one server, the other server's disk copy
+     * still counts as up to date.
+     */
     ONE_LEG_AFTER_A_START("20", ProtectionLevel.SYSTEM),
-    /** A second one is told to take over although lockstep was never stored. */
+    /** A secondary takes over although lockstep was never committed. */
     LOCKSTEP_BEFORE_PROMOTION("22", ProtectionLevel.SYSTEM),
-    /** The second one's word that it is in lockstep is taken as given when it is asked for. */
+    /** The secondary confirms lockstep without checking. */
     SEEN_AT_BOTH("22", ProtectionLevel.SYSTEM),
-    /** IPv6, which COLO does not hold back, gets out of a primary. */
+    /** A primary releases IPv6 traffic, which COLO does not buffer. */
     ONLY_IPV4("23", ProtectionLevel.SYSTEM),
-    /** A loser is ended by COLO's own clean-up with its output open: what it held gets out. */
+    /**
+     * A loser's output is not blocked before it is terminated, so COLO releases its buffered
+     * packets.
+     */
     SILENT_END("23", ProtectionLevel.SYSTEM);
 
     private static final Set<Rule> MIRROR_RULES =
@@ -132,17 +153,17 @@ public enum Rule {
         this.level = level;
     }
 
-    /** Whether it matters for a copy of disks without a guest, too. */
+    /** Returns whether the rule also applies to mirrored disks without lockstep. */
     public boolean appliesToMirrors() {
         return MIRROR_RULES.contains(this);
     }
 
-    /** From which on it matters. */
+    /** Returns the lowest protection level to which the rule applies. */
     public ProtectionLevel level() {
         return level;
     }
 
-    /** In safety.md. */
+    /** Returns the rule's numbers in safety.md. */
     public String ruleNumbers() {
         return ruleNumbers;
     }

@@ -12,9 +12,9 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * A named situation: commands in, a log out, on the virtual clock. What a command does not disturb
- * goes its ordinary way ({@link FairScheduler}). A line is a command; {@code docs/developer/explorer.md} has
- * them all.
+ * Runs a scripted scenario on a simulated cluster and produces a log. Each line of the script is a
+ * command; see {@code docs/developer/explorer.md}. The script injects faults and requests, and
+ * {@link FairScheduler} takes all other steps.
  */
 public final class Scenario {
     private final List<String> log = new ArrayList<>();
@@ -34,9 +34,8 @@ public final class Scenario {
     }
 
     /**
-     * The log of these commands.
-     *
-     * @throws IllegalArgumentException a command that there is not; the message says which
+     * Runs the script and returns its log.
+     * @throws IllegalArgumentException if a command is unknown
      */
     public static String run(String script) {
         int serverCount = 2;
@@ -182,7 +181,7 @@ public final class Scenario {
         }
     }
 
-    /** The way in is the same everywhere, and told in one situation only. */
+    /** Hides cluster startup from the log, because it is the same in all scenarios. */
     private void withoutTracing(Runnable action) {
         var tracer = world.log;
         world.log = null;
@@ -196,7 +195,6 @@ public final class Scenario {
         }
     }
 
-    /** Messages of this kind are lost that are on their way now. */
     private void dropMessages(String kind) {
         for (var envelope : List.copyOf(world.network)) {
             if (kind(envelope.message()).equals(kind)) {

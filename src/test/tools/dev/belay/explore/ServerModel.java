@@ -27,10 +27,14 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A server: power, the node's process with the shipped {@link IncarnationStateMachine} and {@link
- * ReplicaStateMachine} in it, the lease that it keeps, and its disk. What it runs is in {@link HypervisorModel}.
- * The shells of the two cores and the lease keeper are imitated: they have no rules beyond "in this
- * order".
+ * Models one server for the explorer (Belay's model checker): its power, node process, lease and
+ * persisted state. The production {@link IncarnationStateMachine} and {@link ReplicaStateMachine}
+ * make the decisions, and this class replaces the actors around them. {@link HypervisorModel}
+ * models the server's QEMU processes.
+ *
+ * <p>An incarnation is the server's generation number, and a replica is one VM's process on this
+ * server. A watchdog pauses or kills a replica when its deadline passes. A lease grant extends that
+ * deadline. So does a vouch, in which the replica's peer confirms that both still run in lockstep.
  */
 final class ServerModel {
     final int index;
@@ -42,29 +46,27 @@ final class ServerModel {
             new IncarnationState.Reattaching(Incarnation.NONE, false, false);
     final Map<VmName, ReplicaState> replicas;
 
-    /** What the lease keeper renews. */
     Incarnation leasedIncarnation = Incarnation.NONE;
 
     int leaseExpiry;
 
-    /** How many ticks a lease lasts that the node's process asks for. */
+    /** The lease duration of the current node process, in ticks. */
     int leaseTicks;
 
-    /** The same as the configuration has it by now, which the next process will read. */
+    /** The configured lease duration, which takes effect when the node process restarts. */
     private int configuredLeaseTicks;
 
-    /** By incarnation, as the hypervisor was told. */
+    /** For each incarnation, the latest lease expiry that the hypervisor has received. */
     final Map<Incarnation, Integer> grantExpiries;
 
-    /** Cleaned by this process: nothing of them starts or is extended. */
+    /** No replica of these incarnations may start or have its deadline extended. */
     final Set<Incarnation> cleanedUpIncarnations;
 
     final List<PendingWork> pendingWork;
 
-    /** What is heard of the other ones of pairs, by this process. */
     private final Map<VmName, PeerMonitor> peerMonitors;
 
-    // the disk
+    // Persisted state, which survives a restart.
     private Incarnation savedIncarnation = Incarnation.NONE;
     private boolean savedCleanedUp;
     private int savedBootCount = 1;
@@ -125,7 +127,7 @@ final class ServerModel {
         return world.clocks[nodeIndex()];
     }
 
-    // ---- power and process
+    // Power and node process
 
     void powerOff(World world) {
         poweredOn = false;
@@ -144,7 +146,7 @@ final class ServerModel {
         pendingWork.clear();
         replicas.clear();
         incarnationState = new IncarnationState.Reattaching(Incarnation.NONE, false, false);
-        // An answer goes to the process that asked.
+        // The next node process must not receive replies to this process's lease requests.
         world.network.removeIf(envelope ->
                 envelope.message() instanceof Message.LeaseReply reply && reply.server() == index);
         leasedIncarnation = Incarnation.NONE;
@@ -154,7 +156,7 @@ final class ServerModel {
         peerMonitors.clear();
     }
 
-    /** An operator writes lease terms into the configuration. False: it had them already. */
+    /** Configures the lease duration, and returns whether it changed. */
     boolean configureLease(boolean useLongerLease) {
         int previousTicks = configuredLeaseTicks;
         configuredLeaseTicks = useLongerLease ? config.longerLeaseTicks() : config.leaseTicks();
@@ -170,7 +172,9 @@ final class ServerModel {
         leaseTicks = configuredLeaseTicks;
         incarnationState =
                 new IncarnationState.Reattaching(savedIncarnation, savedCleanedUp, savedBootCount != bootCount);
-        // Others would wait too shortly for a lease of new terms until the journal has these.
+        // The saved incarnation is not reused if the lease duration changed. The journal still
+        // records the old duration, so fencing might not wait long enough for the new lease to
+        // expire.
         boolean canReuseIncarnation = savedBootCount == bootCount && !savedCleanedUp && savedLeaseTicks == leaseTicks;
         leasedIncarnation = canReuseIncarnation ? savedIncarnation : Incarnation.NONE;
         if (!config.isEnabled(Rule.FLOOR_ON_DISK)) {
@@ -182,9 +186,9 @@ final class ServerModel {
         pendingWork.add(new PendingWork.Reattach());
     }
 
-    // ---- the lease keeper
+    // Lease renewal
 
-    /** Until when the hypervisor may run something of this right; now or before: not at all. */
+    /** Returns the tick until which the replica may run, or the current tick if it has no lease. */
     int leaseExpiryFor(World world, RunRight runRight) {
         int clock = clock(world);
         return cleanedUpIncarnations.contains(runRight.incarnation())
@@ -215,7 +219,7 @@ final class ServerModel {
         return clock(world) < leaseExpiry;
     }
 
-    // ---- the shell of IncarnationLife
+    // Incarnation
 
     void onAdmitted(World world, ServerState.Server admitted) {
         if (admitted.admits("boot-" + bootCount, leaseTerms())) {
@@ -295,7 +299,7 @@ final class ServerModel {
         }
     }
 
-    // ---- the shell of ReplicaLife
+    // Replicas
 
     void onReplicaInput(World world, ReplicaInput input) {
         var vm = input.runRight().vm();
@@ -322,7 +326,7 @@ final class ServerModel {
                 hasValidLease(world) || skipsLeaseCheck, hypervisor.isRunning(input.runRight()), Optional.empty());
     }
 
-    /** Trouble of a replica is told once, and again when it is asked for. */
+    /** Returns whether the replica is not running or already has a known problem. */
     boolean hasProblem(RunRight runRight) {
         var state = replicas.get(runRight.vm());
         return state == null
@@ -331,12 +335,12 @@ final class ServerModel {
                 || running.problem().isPresent();
     }
 
-    // ---- the shell of PairSilence
+    // Pair heartbeats
 
     /**
-     * False: there is none to listen to.
-     *
-     * @param heartbeatFault 1: what the other one said since is lost; 2: that it vouches comes late
+     * Checks for the heartbeat of the VM's peer, and returns false if no check is possible.
+     * @param heartbeatFault 1 if the heartbeat is lost, 2 if the peer's vouch is delayed, otherwise
+     * 0
      */
     boolean checkPeer(World world, VmName vm, int heartbeatFault) {
         var monitor = peerMonitors.get(vm);
@@ -368,7 +372,7 @@ final class ServerModel {
         return true;
     }
 
-    /** Whether it runs here in lockstep with that one, for all that this server knows. */
+    /** Returns whether this server considers its replica healthy and in lockstep with the peer. */
     private boolean canVouch(RunRight runRight, RunRight peer) {
         var qemu = hypervisor.find(runRight);
         var monitor = peerMonitors.get(runRight.vm());
@@ -384,7 +388,7 @@ final class ServerModel {
                 && !hasProblem(runRight);
     }
 
-    /** By the other one's word, for a lease from when it was asked. */
+    /** Extends the watchdog deadline to {@code requestedAt} plus the lease duration. */
     private void extendByVouch(VmName vm, int requestedAt) {
         var pair = java.util.Objects.requireNonNull(peerMonitors.get(vm)).pair();
         var qemu = hypervisor.find(pair.local());
@@ -422,10 +426,10 @@ final class ServerModel {
                     pendingWork.add(new PendingWork.GoSolo(runRight, loser));
             case ReplicaCommand.Borrow(var runRight, var mirror) ->
                     pendingWork.add(new PendingWork.BorrowDisks(runRight, mirror));
-            // What a guest reads the explorer does not model, nor what a checkpoint is good for.
+            // The explorer models neither ISOs nor the contents of checkpoints.
             case ReplicaCommand.InsertIsos _ -> {}
             case ReplicaCommand.CheckJob(var job) -> send(world, vm, new VmInput.DiskJobFinished(job));
-            case ReplicaCommand.CancelCopy _ -> {} // Any start may fail in this model.
+            case ReplicaCommand.CancelCopy _ -> {} // Not modeled: a canceled copy is just another failed start.
             case ReplicaCommand.GrowDisks(var runRight, var disks) ->
                     send(world, vm, new VmInput.DisksGrown(runRight, disks));
             case ReplicaCommand.TakeCheckpoint(var runRight, var secondary, var userRequested) ->

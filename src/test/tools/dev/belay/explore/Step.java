@@ -3,62 +3,88 @@ package dev.belay.explore;
 import dev.belay.decision.Component.Health;
 
 /**
- * One thing that happens. As text {@code verb a b c}, numbers without a meaning left out at the
- * end.
+ * One step of a simulation. Its text form is {@code verb a b c}, with trailing zeros omitted. Each
+ * {@link Verb} defines the meaning of the three arguments.
  *
- * @param a a server, a node (0 is the witness, then the servers), a message's number or an entity
+ * <p>Node 0 is the witness, which only votes, and node i + 1 is server i. An entity is the
+ * event-sourced actor of a VM or a server. After a fault, several instances of one entity may run
+ * at once.
  */
 record Step(Verb verb, int a, int b, int c) {
     enum Verb {
-        /** A tick of time passes; leashes that are due act. */
+        /** One tick passes, and expired watchdogs fire. */
         TICK,
-        /** Message a arrives. b: the fate of the append that follows; c: at which instance. */
+        /**
+         * Message {@code a} is delivered to entity instance {@code c}. {@code b} selects the
+         * outcome of the resulting journal append.
+         */
         DELIVER,
-        /** Message a arrives, and comes again later. */
+        /** Message {@code a} is delivered, and a duplicate stays in flight. */
         DOUBLE,
-        /** Message a is lost. */
+        /** Message {@code a} is lost. */
         LOSE,
-        /** Timer c of entity a's instance b ends. */
+        /** Timer {@code c} fires in instance {@code b} of entity {@code a}. */
         TIMER,
-        /** Entity a's instance b repeats what is unanswered and looks again. */
+        /**
+         * Instance {@code b} of entity {@code a} resends pending actions and reevaluates its state.
+         */
         RETRY,
-        /** Entity a comes up on node b, from the journal. */
+        /** Entity {@code a} recovers from the journal on node {@code b}. */
         RECOVER,
-        /** Entity a's instance b stops. */
+        /** Instance {@code b} of entity {@code a} stops. */
         STOP,
-        /** The arbiters' view of the servers catches up. */
+        /** The cluster view that entities use is refreshed from the journal. */
         LOOK,
-        /** Server a's node asks to be admitted. */
+        /** Server {@code a} asks to join the cluster. */
         ASK,
-        /** Server a's system is being shut down. */
+        /** Server {@code a} begins a graceful shutdown. */
         LEAVE,
-        /** Server a asks for its lease. */
+        /** Server {@code a} requests a lease renewal. */
         RENEW,
-        /** The granter that remembers catches up; only without FRESH_GRANTS. */
+        /**
+         * The cached state for lease grants is refreshed. Applies only without {@link
+         * Rule#FRESH_GRANTS}.
+         */
         CATCH_UP,
-        /** Work b of server a's hypervisor ends. c: 0 done, 1 failed, 2 failed and left running. */
+        /**
+         * Hypervisor operation {@code b} on server {@code a} completes. {@code c} is 0 for success,
+         * 1 for failure, or 2 for a failure that leaves QEMU running.
+         */
         WORK,
-        /** Entity b's instance misses server a, whether it is there or not. */
+        /**
+         * Server {@code a} appears unreachable to instance {@code b} of its entity, even if it is
+         * up.
+         */
         MISS,
-        /** Entity b's instance hears server a, which answers it. */
+        /** Server {@code a} responds to instance {@code b} of its entity. */
         HEAR,
-        /** Call a of a fence agent ends. b: 0 off, 1 failed, 2 a lie. */
+        /**
+         * Fence agent call {@code a} returns. {@code b} is 0 for powered off, 1 for failure, or 2
+         * for a false confirmation.
+         */
         AGENT,
-        /** The process on node a. */
+        /** This verb and the next three act on the process of node {@code a}. */
         CRASH,
         START,
         FREEZE,
         THAW,
-        /** Server a loses power, or gets it back. */
+        /** Server {@code a} loses power, until {@link #POWER_ON}. */
         POWER_OFF,
         POWER_ON,
-        /** All processes of server a stop, and go on: a suspend. */
+        /** All processes on server {@code a} pause, until {@link #RESUME}. */
         SUSPEND,
         RESUME,
-        /** Node a. b: 1 what it sends, 2 what it should get, 3 both. */
+        /**
+         * Node {@code a} is disconnected, until {@link #MEND}. {@code b} is 1 for outbound, 2 for
+         * inbound, or 3 for both.
+         */
         CUT,
         MEND,
-        /** Replica b of server a. */
+        /**
+         * The verbs from here to {@link #POWERS_OFF} act on replica (VM process) {@code b} of
+         * server {@code a}. LEASH is the replica's watchdog, and POWERS_OFF means that its guest
+         * powers off.
+         */
         STOP_QEMU,
         CONTINUE_QEMU,
         KILL_QEMU,
@@ -68,43 +94,56 @@ record Step(Verb verb, int a, int b, int c) {
         PANIC,
         DISK_FAILS,
         POWERS_OFF,
-        /** The clock of node a gains (b = 1) or loses (b = -1) a tick. */
+        /** The clock of node {@code a} drifts by {@code b} ticks, which is 1 or -1. */
         SLIP,
-        /** An operator ends server a's quarantine. */
+        /** An operator lifts the quarantine of server {@code a}. */
         RELEASE,
-        /** An operator says that server a is off. */
+        /** An operator confirms that server {@code a} is off. */
         CONFIRM_OFF,
-        /** Somebody works on server a, which is to be empty; b = 1: VMs may be restarted for it. */
+        /**
+         * Server {@code a} enters maintenance. If {@code b} is 1, the evacuation may restart VMs.
+         */
         MAINTAIN,
-        /** And is done. */
+        /** Server {@code a} leaves maintenance. */
         ACTIVATE,
-        /** The memory of server a is b: see {@link Health}. */
+        /** Server {@code a} reports the {@link Health} of its memory, with ordinal {@code b}. */
         MEMORY_IS,
         /**
-         * An operator writes other lease terms into the configuration of server a, whose next
-         * process has them. b: 1 longer ones, 0 the usual ones.
+         * An operator sets the lease duration of server {@code a}, effective when its node process
+         * restarts. {@code b} is 1 for the longer lease, or 0 for the default.
          */
         LEASE_IS,
-        /** An operator switches automatic moves off, and on again. */
+        /** An operator disables automatic failover, until {@link #ARM}. */
         DISARM,
         ARM,
-        /** VM a. b: see {@link VmRequestKind}. */
+        /** An operator sends request {@code b} for VM {@code a}; see {@link VmRequestKind}. */
         REQUEST,
         /**
-         * Server a's half of VM b's pair listens to the other. c: 1 what that said is lost, 2 that
-         * it vouches is heard late.
+         * Server {@code a} checks the peer heartbeat of VM {@code b}. {@code c} is 1 if the
+         * heartbeat is lost, or 2 if the peer's confirmation of lockstep is delayed.
          */
         LISTEN,
-        /** Server a looks at its half b of a pair. c: 1 its connections fail for no reason. */
+        /**
+         * Server {@code a} checks the replication of replica {@code b}. If {@code c} is 1, its
+         * connections fail spuriously.
+         */
         NOTICE,
-        /** The guest of server a's replica b writes. c: 1 and says so. */
+        /**
+         * The guest of replica {@code b} on server {@code a} writes. If {@code c} is 1, it also
+         * acknowledges the write.
+         */
         WRITE,
-        /** The wire between servers a and b. */
+        /** The link between servers {@code a} and {@code b} fails, until {@link #MEND_WIRE}. */
         CUT_WIRE,
         MEND_WIRE,
-        /** Node a is cut off with others; b = 1: it reaches those and the rest. MEND ends it. */
+        /**
+         * Node {@code a} moves to an isolated network partition, until {@link #MEND}. If {@code b}
+         * is 1, the node belongs to both partitions.
+         */
         ISLAND,
-        /** No more than a messages are on their way from here on: what is sent then is lost. */
+        /**
+         * From now on, at most {@code a} messages are in flight, and further messages are dropped.
+         */
         LIMIT
     }
 

@@ -12,13 +12,15 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 
-/** Makes steps happen. One that cannot happen in this world is left out. */
+/**
+ * Applies steps to a simulated cluster, and checks the invariants after each step. See {@link
+ * Step.Verb} for the steps and their arguments.
+ */
 final class Stepper {
     private final World world;
     private final EntityRuntime entityRuntime;
     private final NodeSteps nodeSteps;
 
-    /** What has happened, in order. */
     final List<Step> takenSteps;
 
     Stepper(World world) {
@@ -33,9 +35,10 @@ final class Stepper {
     }
 
     /**
-     * False: it cannot happen here, and nothing changed.
-     *
-     * @throws InvariantViolationException a law does not hold any more
+     * Applies a step.
+     * @return false if the step is not applicable in the current state, in which case nothing
+     * changes
+     * @throws InvariantViolationException if the step violates an invariant
      */
     boolean take(Step step) {
         takenSteps.add(step);
@@ -48,7 +51,7 @@ final class Stepper {
         return true;
     }
 
-    /** With the VM its disks are forgotten; the next one of the name gets others. */
+    /** Ensures that a VM that is recreated under the same name gets new disks. */
     private void deleteDisksOfAbsentVms() {
         for (int vm = 0; world.config.hasPairs() && vm < world.config.vms().size(); vm++) {
             if (world.journal.vm(vm) instanceof VmState.Absent) {
@@ -112,7 +115,7 @@ final class Stepper {
         };
     }
 
-    // ---- time and network
+    // Time and network
 
     private boolean tick() {
         world.now++;
@@ -129,7 +132,10 @@ final class Stepper {
         return true;
     }
 
-    /** Once a tick by itself, so that a search has fewer steps to order. */
+    /**
+     * Checks the heartbeats between all replicas. Making this part of the tick reduces the
+     * interleavings that the search must explore.
+     */
     private void checkAllPeers() {
         for (var server : world.servers) {
             for (var vm : world.config.vms()) {
@@ -188,7 +194,7 @@ final class Stepper {
         return envelope != null && world.network.remove(envelope);
     }
 
-    // ---- entities
+    // Entities
 
     private boolean fireTimer(EntityId entityId, int instance, int index) {
         var entity = world.instance(entityId, instance);
@@ -248,7 +254,7 @@ final class Stepper {
         return true;
     }
 
-    // ---- servers at work
+    // Servers
 
     private boolean applyServerStep(Step step) {
         return switch (step.verb()) {
@@ -303,7 +309,6 @@ final class Stepper {
         return true;
     }
 
-    /** Nobody hears one that does not answer now. */
     private boolean reportResponse(Step step) {
         var entity = world.instance(new EntityId(false, step.a()), step.b());
         return entity != null
@@ -313,7 +318,10 @@ final class Stepper {
                 && entityRuntime.onServerResponded(entity);
     }
 
-    /** A person looks before they speak, as a fence agent does. */
+    /**
+     * Simulates an operator who confirms that the server is powered off. The confirmation can be
+     * false only if {@link Rule#HONEST_AGENT} is disabled.
+     */
     private boolean confirmPowerOff(ServerModel server) {
         boolean isResponding = world.isRunning(server.nodeIndex()) && !world.isIsolated(server.nodeIndex());
         boolean mayConfirm = !server.poweredOn || !world.config.isEnabled(Rule.HONEST_AGENT);
@@ -339,7 +347,7 @@ final class Stepper {
         }
         if (world.journal.isSuspect(server.index, server.leasedIncarnation)
                 && world.config.isEnabled(Rule.DOUBT_REFUSES)) {
-            // It is told so, and asks again.
+            // A suspect server gets neither a grant nor a refusal, so it keeps retrying.
             return false;
         }
         boolean granted =
@@ -397,7 +405,7 @@ final class Stepper {
         return true;
     }
 
-    // ---- pairs
+    // Pairs
 
     private boolean applyPairStep(Step step) {
         var server = world.servers[step.a()];

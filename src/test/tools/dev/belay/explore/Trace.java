@@ -8,9 +8,9 @@ import java.util.Locale;
 import java.util.function.Consumer;
 
 /**
- * A run as text: its setup in a line, then its steps, separated by semicolons or lines.
- *
- * @param checksLiveness after them every VM should be as its user desires
+ * A replayable simulation run. Its text form is a configuration header followed by the steps.
+ * Semicolons or newlines separate these parts.
+ * @param checksLiveness whether every VM must be in its desired state after the last step
  */
 record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness, List<Step> steps) {
     private static final String HEADER_KEYWORD = "world";
@@ -55,7 +55,8 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
     }
 
     /**
-     * @throws IllegalArgumentException it is no trace; the message says why
+     * Parses the text form.
+     * @throws IllegalArgumentException if it is malformed
      */
     static Trace parse(String text) {
         var parts =
@@ -112,9 +113,8 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
     }
 
     /**
-     * Runs it again and tells what happens; the law that breaks, or empty.
-     *
-     * @param loggedStepCount how many steps from the end are told
+     * Replays the trace and returns the violation, if any.
+     * @param loggedStepCount how many of the final steps to log
      */
     java.util.Optional<String> replay(int loggedStepCount, Consumer<String> log) {
         var world = new World(config, wallClockJumps);
@@ -223,9 +223,8 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
     }
 
     /**
-     * Without steps that the violation does not need, found by leaving out.
-     *
-     * @param message the law and how it broke; how may differ, the law may not
+     * Returns a shorter trace that causes the same kind of violation as {@code message}. It tries
+     * to remove chunks of steps, and halves the chunk size after each pass.
      */
     Trace shortened(String message) {
         var kind = violationKind(message);
@@ -244,7 +243,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
         return new Trace(config, wallClockJumps, false, List.copyOf(remainingSteps));
     }
 
-    /** The words of the law, without the names and numbers of this time. */
+    /** Returns the part of the message that identifies the violated invariant. */
     private static String violationKind(String message) {
         for (var kind : VIOLATION_KINDS) {
             if (message.contains(kind)) {

@@ -13,7 +13,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.RunRight;
 import java.util.Optional;
 
-/** What happens, in a few words each: for traces and expected logs. */
+/** Formats inputs and states concisely for traces and scenario logs. */
 final class TraceFormat {
     private TraceFormat() {}
 

@@ -4,7 +4,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.model.ProtectionLevel;
 import dev.belay.model.VmSpec;
 
-/** What a user may ask of a VM, by number in a {@link Step}. */
+/** The user requests for a VM. A {@link Step} refers to them by ordinal. */
 enum VmRequestKind {
     CREATE,
     START,
@@ -16,7 +16,7 @@ enum VmRequestKind {
     PROTECT_SYSTEM,
     SWITCHOVER;
 
-    /** Whether it means nothing to a VM that is never on two servers. */
+    /** Returns whether the request applies only to VMs that are replicated to a second server. */
     boolean requiresPairs() {
         return ordinal() >= PROTECT_RESTART.ordinal();
     }

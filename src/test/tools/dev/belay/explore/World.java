@@ -25,9 +25,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Everything that changes: nodes and their clocks, what is on its way, the entities' instances, the
- * journal and the servers. {@link EntityRuntime} changes it a step at a time. Node 0 is the witness,
- * node i + 1 is server i.
+ * The mutable state of the model checker's simulated cluster: nodes, clocks, messages in flight,
+ * the journal, and entities (the event-sourced actors of VMs and servers). Node 0 is the witness,
+ * which only votes, and node i + 1 is server i.
  */
 final class World {
     static final int MAX_MESSAGES = 60;
@@ -38,24 +38,25 @@ final class World {
 
     static final int MAIN_PARTITION = 1;
 
-    /** Cut off from the main one, except through nodes that are in both. */
+    /** The partition that is cut off from the main partition. A node may belong to both. */
     static final int ISOLATED_PARTITION = 2;
 
     private static final int NO_PARTITION = 0;
 
     enum JvmState {
         UP,
-        /** SIGSTOP. */
         PAUSED,
         DOWN
     }
 
     /**
-     * @param confirmedEarly its word was given before the server was off; only without SEEN_OFF
+     * A pending call to a fence agent, which powers off a server.
+     * @param confirmedEarly whether the server was reported as off while it still had power. This
+     * requires {@link Rule#SEEN_OFF} to be disabled.
      */
     record FenceAgentCall(int server, Incarnation incarnation, boolean confirmedEarly) {}
 
-    /** Between servers, the first before the second. */
+    /** A link between two servers, with the lower index first. */
     record Link(int first, int second) {
         static Link of(int a, int b) {
             return new Link(Math.min(a, b), Math.max(a, b));
@@ -71,36 +72,44 @@ final class World {
     final boolean[] outboundCut;
     final boolean[] inboundCut;
 
-    /** Which networks each node is in, as bits: two nodes reach each other in one of them. */
+    /**
+     * A bit mask of each node's partitions. Two nodes can communicate if they share a partition.
+     */
     final int[] partitions;
 
-    /** The wires between two servers that are cut, while everybody else hears both. */
+    /** Failed links between two servers. Other nodes can still reach both servers. */
     final Set<Link> cutLinks;
 
-    /** Ticks since the clock of the node last slipped. */
     final int[] ticksSinceDrift;
 
     final List<Envelope> network;
     final List<EntityInstance> entities;
     final List<FenceAgentCall> fenceAgentCalls;
 
-    /** When an arbiter first missed the server; only without WAIT_FROM_THE_COMMIT. */
+    /**
+     * When each server was first found unreachable, or -1. It is used only if {@link
+     * Rule#WAIT_FROM_THE_COMMIT} is disabled.
+     */
     final int[] unreachableSince;
 
-    /** What a granter that does not ask would grant; only without FRESH_GRANTS. */
+    /**
+     * A possibly stale copy of each server's incarnation (generation number). Leases are granted
+     * from it if {@link Rule#FRESH_GRANTS} is disabled.
+     */
     Incarnation[] cachedIncarnations;
 
-    /** Present while no VM may move by itself. */
+    /** Present while an operator has disabled automatic failover. */
     Optional<DisarmPeriod> disarmPeriod = Optional.empty();
 
-    /** The arbiters' copy of the journal, which may lag: servers, and how many events there are. */
+    /** The entities' view of the cluster, which may lag behind the journal. */
     ClusterView view;
 
+    /** The sequence number of each entity when the view was last refreshed. */
     int[] viewSequenceNrs;
     int now;
     int maxMessages = MAX_MESSAGES;
 
-    /** Faults that a search may still make. */
+    /** How many more faults a search may inject. */
     int faultBudget = Integer.MAX_VALUE;
 
     private int nextMessageId = 1;
@@ -172,7 +181,7 @@ final class World {
         return new World(this);
     }
 
-    // ---- nodes
+    // Nodes
 
     String nodeName(int node) {
         return node == 0 ? "witness" : config.servers().get(node - 1).value();
@@ -186,7 +195,6 @@ final class World {
         return hasPower(node) && jvmStates[node] == JvmState.UP;
     }
 
-    /** Whether a VM can be on two of them now. */
     boolean hasTwoRunningServers() {
         return Arrays.stream(servers).filter(server -> isRunning(server.nodeIndex())).count() >= 2;
     }
@@ -195,7 +203,7 @@ final class World {
         return outboundCut[node] || inboundCut[node];
     }
 
-    /** Whether two servers reach each other, in both directions. */
+    /** Returns whether two servers can communicate in both directions. */
     boolean areConnected(int server, int other) {
         return servers[server].poweredOn
                 && servers[other].poweredOn
@@ -216,12 +224,14 @@ final class World {
                 && cutLinks.contains(Link.of(node - 1, other - 1));
     }
 
-    /** Whether the others of a majority answer it: three voters, the witness and two servers. */
+    /**
+     * Returns whether the node can reach a majority of the voters, which are the witness and the
+     * first two servers.
+     */
     boolean reachesQuorum(int node) {
         return isRunning(node) && !isDisconnected(node) && (partitions[node] & quorumPartition()) != 0;
     }
 
-    /** The network in which it is. */
     private int quorumPartition() {
         return isMajority(ISOLATED_PARTITION) ? ISOLATED_PARTITION : isMajority(MAIN_PARTITION) ? MAIN_PARTITION : NO_PARTITION;
     }
@@ -236,20 +246,22 @@ final class World {
         return voters >= 2;
     }
 
-    /** Cut off from where the quorum is, or from everybody. */
+    /** Returns whether the node is cut off from the partition that has the quorum. */
     boolean isIsolated(int node) {
         return isDisconnected(node) || (partitions[node] & (isMajority(ISOLATED_PARTITION) ? ISOLATED_PARTITION : MAIN_PARTITION)) == 0;
     }
 
-    /** Wall time: told to decisions, and wrong by hours now and then. */
+    /**
+     * Returns the wall-clock time. It may jump by hours, to verify that no decision depends on it.
+     */
     Instant wallTime() {
         long jump = wallClockJumps ? (now * 7919L % 5 - 2) * 3600 : 0;
         return wallClockJumps ? START.plusSeconds(now / 2 + jump) : START;
     }
 
-    // ---- what is on its way
+    // Network
 
-    /** What is on its way already is not sent twice, and there is room for so much only. */
+    /** Sends a message, unless the network is full or an equal message is in flight. */
     void send(int from, Message message) {
         if (network.size() >= maxMessages) {
             return;
@@ -300,7 +312,7 @@ final class World {
                 && (entity.node == from || (!inboundCut[entity.node] && !outboundCut[from]));
     }
 
-    // ---- entities
+    // Entities
 
     EntityId entityId(int entityIndex) {
         int vmCount = config.vms().size();
@@ -382,7 +394,7 @@ final class World {
         return !disarmPeriod.equals(before);
     }
 
-    /** The lease terms in the configuration of this node, with which it came up. */
+    /** Returns the lease terms with which the node's process started. */
     LeaseTerms leaseTerms(int node) {
         return node == 0 ? config.leaseTerms(config.leaseTicks()) : servers[node - 1].leaseTerms();
     }
@@ -401,7 +413,6 @@ final class World {
                 .orElse(Health.HEALTHY);
     }
 
-    /** Whether {@link #refreshView} would see something new. */
     boolean isViewStale() {
         var previousView = view;
         var previousSequenceNrs = viewSequenceNrs;
@@ -412,7 +423,7 @@ final class World {
         return changed;
     }
 
-    /** Whether another server holds the lock of the VM's shared disk. */
+    /** Returns whether another server holds the lock on the VM's shared disk. */
     boolean isLockedElsewhere(ServerModel server, VmName vm) {
         if (!config.hasSharedDisks() || !config.isEnabled(Rule.DISK_LOCK)) {
             return false;
@@ -429,7 +440,7 @@ final class World {
         return false;
     }
 
-    // ---- words
+    // Tracing
 
     void trace(Supplier<String> message) {
         if (log != null) {

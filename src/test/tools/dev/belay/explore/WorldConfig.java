@@ -17,20 +17,16 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What does not change in a world.
- *
- * @param leaseTicks in ticks of virtual time, from the sending of the request; an operator may give a
- *     server a longer one
- * @param marginTicks ticks that a waiter waits longer than the longest lease
- * @param ticksPerSecond ticks of a second, for the pauses that decisions ask for; 0: every pause is a tick
- * @param hasFenceAgents whether the servers have a fence agent
- * @param hasSharedDisks whether the VMs' disks are shared by the servers
- * @param level of the VMs; at SYSTEM each has a disk that is mirrored
- * @param mirrored at RESTART, too, so that another server keeps a copy of it
- * @param allowsMaintenance whether somebody works on servers now and then, or they get sick
- * @param hasOperator whether an operator changes the lease terms of servers now and then, and disarms
- *     automatic moves
- * @param disabledRules rules that are switched off
+ * The fixed parameters of the model checker's simulated cluster. Time is measured in ticks.
+ * @param leaseTicks the default lease duration
+ * @param marginTicks the extra wait after a lease has expired, to allow for clock drift
+ * @param ticksPerSecond the factor that converts timer delays to ticks; if 0, every delay is one
+ * tick
+ * @param level the VMs' protection level; SYSTEM (lockstep) implies a mirrored disk
+ * @param mirrored whether VMs without lockstep also have a mirrored disk
+ * @param allowsMaintenance whether servers may enter maintenance or become unhealthy
+ * @param hasOperator whether an operator may change the lease duration and disable automatic
+ * failover
  */
 @RecordBuilder
 public record WorldConfig(
@@ -49,12 +45,12 @@ public record WorldConfig(
     static final int VM_MEMORY_MIB = 1024;
     static final int SERVER_MEMORY_MIB = 8192;
 
-    /** Of all servers, and proven: which may pair is for examples, not for a search. */
+    /** The QEMU build of every server. Incompatible builds are covered by unit tests instead. */
     static final QemuInfo QEMU = new QemuInfo("11.1.3", "pc", "kvm", "default", Optional.empty());
 
     /**
-     * Ticks without a word of the other one of a pair that are borne. Less than a lease, and two at
-     * least: whoever looks once a tick must not seem to have slept.
+     * Must be shorter than a lease. Must also be at least two ticks, or a node would mistake the
+     * normal one-tick gap between its checks for a pause of its own process.
      */
     static final int HEARTBEAT_TIMEOUT_TICKS = 2;
 
@@ -92,7 +88,6 @@ public record WorldConfig(
                 disabledRules);
     }
 
-    /** At level RESTART, with disks of which another server keeps a copy. */
     static WorldConfig mirrored(int serverCount, int vmCount, Set<Rule> disabledRules) {
         return of(serverCount, vmCount, disabledRules).withMirrors(true);
     }
@@ -101,17 +96,15 @@ public record WorldConfig(
         return WorldConfigBuilder.builder(this).mirrored(enabled).build();
     }
 
-    /** Somebody works on servers now and then. */
     WorldConfig withMaintenance(boolean enabled) {
         return WorldConfigBuilder.builder(this).allowsMaintenance(enabled).build();
     }
 
-    /** An operator changes lease terms and disarms automatic moves now and then. */
     WorldConfig withOperator(boolean enabled) {
         return WorldConfigBuilder.builder(this).hasOperator(enabled).build();
     }
 
-    /** Time as coarse as it can be, so that a search sees much of it. */
+    /** Uses the coarsest possible ticks, so that a search of limited depth covers more time. */
     WorldConfig withCoarseTicks() {
         return WorldConfigBuilder.builder(this).leaseTicks(2).marginTicks(2).ticksPerSecond(0).build();
     }
@@ -124,12 +117,15 @@ public record WorldConfig(
         return ticksPerSecond == 0;
     }
 
-    /** Messages that may be on their way in a search of all orders; a pair says more. */
+    /**
+     * Returns the maximum number of in-flight messages for an exhaustive search. Replicated VMs
+     * send more messages, so they need a lower limit to keep the search small.
+     */
     int maxMessages() {
         return hasPairs() ? 4 : 6;
     }
 
-    /** Whether the VMs' disks are on two servers, and at level SYSTEM their memory. */
+    /** Returns whether each VM is replicated to a second server. */
     boolean hasPairs() {
         return level == ProtectionLevel.SYSTEM || mirrored;
     }
@@ -138,7 +134,7 @@ public record WorldConfig(
         return !disabledRules.contains(rule);
     }
 
-    /** The lease that an operator may give a server instead of the usual one. */
+    /** Returns the lease duration that an operator may configure instead of the default. */
     int longerLeaseTicks() {
         return 2 * leaseTicks;
     }
@@ -147,7 +143,7 @@ public record WorldConfig(
         return hasOperator ? longerLeaseTicks() : leaseTicks;
     }
 
-    /** Ticks after which no lease is live, whichever server has it. */
+    /** Returns how many ticks to wait until every server's lease has certainly expired. */
     int leaseWaitTicks() {
         return longestLeaseTicks() + effectiveMargin();
     }
@@ -156,9 +152,7 @@ public record WorldConfig(
         return isEnabled(Rule.MARGIN) ? marginTicks : 0;
     }
 
-    /**
-     * What a server whose leases last {@code durationTicks} ticks says of them; a tick is a second there.
-     */
+    /** Returns the terms of a lease. Each tick is represented as one second. */
     LeaseTerms leaseTerms(int durationTicks) {
         return new LeaseTerms(
                 Duration.ofSeconds(durationTicks),
@@ -166,7 +160,10 @@ public record WorldConfig(
                 Duration.ofSeconds(effectiveMargin()));
     }
 
-    /** A clock may gain or lose a tick once in so many, or the margin would not be enough. */
+    /**
+     * Returns the minimum number of ticks between two one-tick drifts of the same clock. Faster
+     * drift would exceed the margin.
+     */
     int minDriftInterval() {
         return longestLeaseTicks() + marginTicks + 1;
     }

@@ -6,13 +6,13 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/** Worlds without what makes no difference from here on. */
+/** Builds the keys by which the exhaustive search detects equivalent states. */
 final class WorldKeys {
     private WorldKeys() {}
 
     /**
-     * Equal, with {@link #messages}, for worlds in which the same can happen from here on. Times
-     * are as they are left; what is only told is left out.
+     * Returns the key for everything except the {@link #messages} in flight. Times are relative and
+     * diagnostic details are omitted, so that states with the same behavior get equal keys.
      */
     static List<Object> of(World world) {
         var parts = new ArrayList<Object>();

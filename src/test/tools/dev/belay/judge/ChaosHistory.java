@@ -19,17 +19,17 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What was recorded while faults went on, put together from its lines.
- *
- * @param requests in the order in which they were asked
- * @param disks what was read from each copy of a VM's disk at the end: its lines by number; only
- *     what was read to its end
- * @param arpProbes by VM, the questions who has its address, asked over and over
- * @param initialLineCounts how many lines a VM's disk had before
- * @param unprobedVms VMs of which nobody could ask who has their address
- * @param stalls spans in which the machine itself stood still
- * @param samples what the cluster said of each VM, in the order of time
- * @param end the time of the last line
+ * The parsed record of a chaos test run, in which faults are injected while clients use the VMs.
+ * Some clients append lines of text to the VMs' disks. Times are in nanoseconds on one monotonic
+ * clock.
+ * @param requests the client requests, in the order sent
+ * @param samples each VM's reported status, in chronological order
+ * @param disks the final contents of each disk copy, keyed by line number; partly read copies are
+ * omitted
+ * @param initialLineCounts the number of lines on each VM's disk before the run
+ * @param unprobedVms the VMs for which no ARP probes could be sent
+ * @param stalls the periods in which the machine that ran the test was unresponsive
+ * @param reverts the attempts to revert a VM to a snapshot
  */
 record ChaosHistory(
         List<ClientRequest> requests,
@@ -44,14 +44,10 @@ record ChaosHistory(
         long begin,
         long end) {
 
-    /**
-     * A question who has a VM's address.
-     *
-     * @param replyTimes when each came; if there are several, so many copies are heard
-     */
+    /** An ARP request for a VM's address. Each active instance of the VM replies once. */
     record ArpProbe(long sentAt, List<Long> replyTimes) {}
 
-    /** A VM's disk, as read on one server. */
+    /** Identifies one server's copy of a VM's disk. */
     record VmDiskCopy(String vm, String server) {}
 
     record Span(long from, long to) {
@@ -65,8 +61,7 @@ record ChaosHistory(
     }
 
     /**
-     * Reads a history. What stands behind the last end of a line is left out: a run that was killed
-     * wrote it.
+     * Reads a history file. Ignores an unterminated last line, which occurs if the run was killed.
      */
     static ChaosHistory read(Path file) throws IOException {
         var reader = new Reader();
@@ -90,7 +85,7 @@ record ChaosHistory(
         return reader.build();
     }
 
-    /** What the cluster last said of a VM by then. */
+    /** Returns the VM's last reported status at or before the given time. */
     Optional<VmStatusSample> latestSample(String vm, long at) {
         var samples = samplesOf(vm);
         int low = 0;
@@ -106,12 +101,11 @@ record ChaosHistory(
         return low == 0 ? Optional.empty() : Optional.of(samples.get(low - 1));
     }
 
-    /** What the cluster said of this VM, in the order of time. */
     List<VmStatusSample> samplesOf(String vm) {
         return samples.getOrDefault(vm, List.of());
     }
 
-    /** For how long the machine stood still around this span, in ns. */
+    /** Returns the total length of the host stalls that overlap the given period. */
     long stalledNanos(long from, long to) {
         return stalls.stream().filter(stall -> stall.overlaps(from, to)).mapToLong(Span::length).sum();
     }
@@ -204,7 +198,7 @@ record ChaosHistory(
                 case "wait" ->
                         stalls.add(new Span(line.at() - line.longField("ms") * 1_000_000, line.at()));
                 default -> {
-                    // All else that was noted is for people.
+                    // Other events are informational.
                 }
             }
         }

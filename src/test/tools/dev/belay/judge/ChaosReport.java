@@ -9,16 +9,15 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * What a run tried, and what it cost the clients.
- *
- * @param downtimes by level: how long clients had to wait during each fault, in ms, the shortest
- *     first
+ * Summarizes the fault coverage and the client downtime of a chaos test run.
+ * @param downtimes the sorted downtimes in milliseconds, by protection level. A downtime is the
+ * longest gap between a VM's replies during one fault.
  */
 record ChaosReport(CoverageMatrix coverage, Map<String, List<Long>> downtimes, Duration runDuration) {
-    /** A run of this length has had the time for everything. */
+    /** A run that lasts at least this long is required to test every fault at every level. */
     private static final Duration FULL_COVERAGE_DURATION = Duration.ofHours(1);
 
-    /** What a fault does shows within this time after it was mended. */
+    /** Downtime within this period after a repair is attributed to the fault. */
     private static final long RECOVERY_WINDOW_NANOS = Duration.ofSeconds(10).toNanos();
 
     static ChaosReport of(ChaosHistory history) {
@@ -44,7 +43,7 @@ record ChaosReport(CoverageMatrix coverage, Map<String, List<Long>> downtimes, D
         return history.latestSample(vm, Long.MAX_VALUE).map(VmStatusSample::level).orElse("?");
     }
 
-    /** The times of all answers to clients outside. */
+    /** Returns the sorted times of all replies to external clients. */
     private static long[] replyTimes(ChaosHistory history, String vm) {
         return history.requests().stream()
                 .filter(request -> request.vm().equals(vm))
@@ -66,7 +65,6 @@ record ChaosReport(CoverageMatrix coverage, Map<String, List<Long>> downtimes, D
         return Math.max(maxGap, to - previousReplyAt) / 1_000_000;
     }
 
-    /** What a long run left out, though it had the time for everything. */
     List<String> missingCoverage() {
         return runDuration.compareTo(FULL_COVERAGE_DURATION) >= 0 ? coverage.missingCombinations() : List.of();
     }

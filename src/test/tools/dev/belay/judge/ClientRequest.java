@@ -3,12 +3,12 @@ package dev.belay.judge;
 import java.util.Optional;
 
 /**
- * What a client asked a guest.
- *
- * @param network where the client was: {@code outside}, or a server's name for its own network
- * @param connection no two have the same
- * @param reply empty: what became of it is unknown
- * @param loss when the connection was lost over it
+ * A request from a test client to a guest, and the request's outcome.
+ * @param network {@link #EXTERNAL_NETWORK}, or a server's name if the client ran on that server's
+ * own network
+ * @param connection a unique connection ID
+ * @param reply empty if no reply arrived
+ * @param loss present if the connection broke during this request
  */
 record ClientRequest(
         String vm,

@@ -7,12 +7,14 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * At level {@code system} no connection is lost while the faults since the last word that it is
- * protected touch one server; at level {@code component} not while a disk of it fails, and at none
- * while it is another server's fault, or one that a VM may live through anywhere.
+ * Checks that clients stay connected to a protected VM while at most one node is faulty.
+ *
+ * <p>The VM's protection level determines which faults it must survive. Every level covers faults
+ * on nodes that do not run the VM, network uplink faults and {@link #SURVIVABLE_FAULTS}. Level
+ * {@code COMPONENT} adds disk faults, and level {@code SYSTEM} covers all faults.
  */
 final class ConnectionsSurviveRule implements HistoryRule {
-    /** The faults that a VM lives through at any level, even on the server where it runs. */
+    /** The faults that a VM survives at any level, even on its own server. */
     private static final Set<String> SURVIVABLE_FAULTS =
             Set.of(
                     "node-killed",
@@ -27,7 +29,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
 
     @Override
     public List<Violation> check(ChaosHistory history) {
-        // A connection that is just being opened may hang, see docs/levels.md.
+        // Only established connections are guaranteed to survive; see docs/levels.md.
         var establishedConnections =
                 history.requests().stream()
                         .filter(request -> request.reply().isPresent())
@@ -77,7 +79,8 @@ final class ConnectionsSurviveRule implements HistoryRule {
                         .flatMap(fault -> fault.nodes().stream())
                         .distinct()
                         .count();
-        // A VM has no second copy while its disk grows.
+        // A disk is not mirrored while it is being enlarged, so "grow" is harmless only if no node
+        // is faulty.
         var harmlessKinds =
                 faultyNodeCount == 0 ? Set.of("snapshot", "backup", "grow") : Set.of("snapshot", "backup");
         boolean vmWasDisrupted =
@@ -95,12 +98,11 @@ final class ConnectionsSurviveRule implements HistoryRule {
                                                         && fault.kind().startsWith("disk-"))));
     }
 
-    /** Whether this is no failure at all: a cluster has to live with such things at any time. */
+    /** Returns whether the recorded fault is really a normal operation rather than a failure. */
     private static boolean isRoutine(RecordedFault fault) {
         return fault.kind().startsWith("clock-") || Set.of("load", "join").contains(fault.kind());
     }
 
-    /** Whether a VM lives through this fault at every level. */
     private static boolean isSurvivableAtAnyLevel(RecordedFault fault, VmStatusSample sample) {
         return isRoutine(fault)
                 || !fault.vms().isEmpty()

@@ -11,13 +11,16 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * How often each kind of fault met each level. A fault meets a VM if it hits that VM, the server
- * that runs it, or the whole machine; one that hits the witness or a second copy meets none.
+ * Counts the faults that hit a VM in a chaos test, by kind of fault and by the VM's protection
+ * level. A fault hits a VM if it affects the VM itself, the server that runs the VM, or the whole
+ * test host.
  */
 public final class CoverageMatrix {
     private static final List<String> ALL_LEVELS = List.of("RESTART", "COMPONENT", "SYSTEM");
 
-    /** This fault is told by its server, but hits only the VM that it is about. */
+    /**
+     * This kind of fault lists a server as its node, but hits only the target VM on that server.
+     */
     private static final String QEMU_KILLED = "qemu-killed";
 
     private final Map<String, Map<String, Integer>> hitCounts = new TreeMap<>();
@@ -25,7 +28,7 @@ public final class CoverageMatrix {
 
     private CoverageMatrix() {}
 
-    /** The sum of several runs. */
+    /** Combines the counts of several runs. */
     public static CoverageMatrix of(List<Path> historyFiles) throws IOException {
         var matrix = new CoverageMatrix();
         for (var history : historyFiles) {
@@ -63,7 +66,9 @@ public final class CoverageMatrix {
                 && (!fault.kind().equals(QEMU_KILLED) || fault.targetVm().equals(sample.vm()));
     }
 
-    /** The empty cells, for the levels that any VM had. */
+    /**
+     * Describes each untested combination of fault and level. Levels that no VM used are ignored.
+     */
     public List<String> missingCombinations() {
         var missing = new ArrayList<String>();
         hitCounts.forEach((kind, row) ->

@@ -8,10 +8,10 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Reads a history, and says whether the cluster kept its promises. */
+/** Checks the recorded history of a chaos test run against the cluster's guarantees. */
 public final class HistoryChecker {
     /**
-     * If the machine itself stood still for more than this part of a run, the run proves nothing.
+     * A run is inconclusive if the test host was stalled for more than this fraction of the time.
      */
     private static final double MAX_STALL_FRACTION = 0.1;
 
@@ -27,9 +27,11 @@ public final class HistoryChecker {
     private HistoryChecker() {}
 
     /**
-     * @param violations in the order of time
-     * @param inconclusiveReasons why a history without violations proves nothing; empty: it does
-     * @param report what happened, in lines for people
+     * The result of a check.
+     * @param violations the violated guarantees, in chronological order
+     * @param inconclusiveReasons problems with the test run itself that could have hidden
+     * violations
+     * @param report a human-readable summary of the run
      */
     public record Verdict(List<Violation> violations, List<String> inconclusiveReasons, List<String> report) {
         public boolean isPassing() {

@@ -5,19 +5,19 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A line of a history, like {@code 180 c4 got id=9 text=177}.
- *
- * @param at in ns, by one monotonic clock for the whole file
- * @param source noted it
- * @param fields no value has blanks but that of {@code text}, which comes last and goes on to the
- *     end of the line
+ * One event in the history file of a chaos test run. The format is {@code TIME SOURCE EVENT
+ * name=value ...}.
+ * @param at the time in nanoseconds, on one monotonic clock for the whole file
+ * @param fields named values; the {@code text} field is written last, and is the only field that
+ * may contain spaces
  */
 public record HistoryLine(long at, String source, String event, Map<String, String> fields) {
     private static final String TEXT = "text";
     private static final String TEXT_PREFIX = " " + TEXT + "=";
 
     /**
-     * @throws IllegalArgumentException if it is no such line
+     * Parses the output of {@link #format}.
+     * @throws IllegalArgumentException if the line is malformed
      */
     static HistoryLine parse(String line) {
         int textIndex = line.indexOf(TEXT_PREFIX);
@@ -42,7 +42,6 @@ public record HistoryLine(long at, String source, String event, Map<String, Stri
         return new HistoryLine(Long.parseLong(tokens[0]), tokens[1], tokens[2], fields);
     }
 
-    /** The line as it stands in a file. */
     public String format() {
         var line = new StringBuilder().append(at).append(' ').append(source).append(' ').append(event);
         fields.forEach((name, value) -> {

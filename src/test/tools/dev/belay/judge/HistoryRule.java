@@ -2,7 +2,7 @@ package dev.belay.judge;
 
 import java.util.List;
 
-/** A promise, and how a history shows that it was broken. */
+/** Checks the recorded history of a chaos test run against one of the cluster's guarantees. */
 interface HistoryRule {
     List<Violation> check(ChaosHistory history);
 }

@@ -9,8 +9,10 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What a guest said was on its disk is there, once and in its place, on every copy of the disk. A
- * line whose outcome is unknown may be there once or not at all.
+ * Checks that no acknowledged write is lost during a chaos test. Clients send lines of text to a
+ * guest, which appends each line to its disk and replies with the line number. Every copy of the
+ * disk must contain an acknowledged line exactly once, at that line number. An unacknowledged line
+ * may appear at most once.
  */
 final class NoLostWritesRule implements HistoryRule {
     private static final String NAME = "no acknowledged write is lost";
@@ -93,7 +95,7 @@ final class NoLostWritesRule implements HistoryRule {
             });
         }
 
-        /** Checks that no line stands before one that was acknowledged before it was asked for. */
+        /** Checks that if line A was acknowledged before line B was sent, A is stored before B. */
         void checkOrder() {
             long earliestAckAt = Long.MAX_VALUE;
             var earliestAckText = "";

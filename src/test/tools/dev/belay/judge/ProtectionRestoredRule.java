@@ -7,28 +7,26 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
-/** Once all is mended, each VM is protected again soon, and stays so. */
+/**
+ * Checks that each VM becomes protected again soon after all injected faults are repaired, and
+ * stays protected. A VM is protected if it would survive the next failure.
+ */
 final class ProtectionRestoredRule implements HistoryRule {
     private static final String NAME = "protection is restored";
     static final Duration RECOVERY_TIMEOUT = Duration.ofSeconds(60);
 
-    /** A pair whose wire was cut waits longer before it tries again. */
+    /** After a network cut, Belay waits longer than usual before it retries replication. */
     static final Duration RECOVERY_TIMEOUT_AFTER_CUT = Duration.ofSeconds(150);
 
     /**
-     * For each second that the machine stood still a cluster gets so many more: it may cost a
-     * failover.
+     * A stall of the test machine may cause an extra failover. The deadline is therefore extended
+     * by the stall's duration times this factor.
      */
     private static final long STALL_FACTOR = 10;
 
     static final Duration MIN_STABLE_TIME = Duration.ofSeconds(5);
     private static final Duration MAX_SAMPLE_GAP = Duration.ofSeconds(3);
 
-    /**
-     * A span without faults.
-     *
-     * @param precedingFaults the kinds of the faults before it
-     */
     private record FaultFreePeriod(Span span, List<String> precedingFaults) {
         long timeoutNanos() {
             return (precedingFaults.stream().anyMatch(kind -> kind.startsWith("cut")) ? RECOVERY_TIMEOUT_AFTER_CUT : RECOVERY_TIMEOUT)
@@ -64,7 +62,7 @@ final class ProtectionRestoredRule implements HistoryRule {
         return violations;
     }
 
-    /** The spans without faults that follow some. */
+    /** Returns the period after each group of overlapping faults. */
     private static List<FaultFreePeriod> faultFreePeriods(ChaosHistory history) {
         var faults = history.faults().stream().sorted(Comparator.comparing(RecordedFault::from)).toList();
         var periods = new ArrayList<FaultFreePeriod>();

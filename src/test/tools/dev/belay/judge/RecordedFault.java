@@ -3,15 +3,13 @@ package dev.belay.judge;
 import java.util.List;
 
 /**
- * Something that was done to the cluster.
- *
- * @param kind in a word
- * @param nodes the nodes that it touched
- * @param vms the guests that it touched itself, as an operator's order does
- * @param targetVm the VM for whose sake it was chosen; empty: none
- * @param from when it was begun
- * @param to when it was mended; the greatest number: never
- * @param refused as far as is known it did not come to pass
+ * A fault or operator command that a chaos test applied to the cluster.
+ * @param nodes the affected nodes
+ * @param vms the VMs to which the fault or command was applied directly
+ * @param targetVm the VM whose resilience this fault was meant to test, or "" if none
+ * @param from the time of injection
+ * @param to the time of repair, or {@link #NEVER}
+ * @param refused whether the attempt to apply the fault or command reported a failure
  */
 record RecordedFault(
         String kind,
@@ -23,7 +21,10 @@ record RecordedFault(
         boolean refused) {
     static final long NEVER = Long.MAX_VALUE;
 
-    /** Whether the fault was tried. An order that is refused counts, too, as that is an answer. */
+    /**
+     * Returns whether this entry counts toward test coverage. A refused VM command counts, because
+     * refusal is a valid outcome.
+     */
     boolean countsAsTested() {
         return !refused || !vms.isEmpty();
     }

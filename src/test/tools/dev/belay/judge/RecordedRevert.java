@@ -3,12 +3,14 @@ package dev.belay.judge;
 import java.util.Map;
 
 /**
- * A snapshot, and the attempt to revert to it.
- *
- * @param stages when it reached saving, saved, requested, accepted and over
+ * The timeline of taking a VM snapshot and then trying to revert to it. A revert is expected to
+ * discard the writes since the snapshot.
+ * @param stages the time at which each stage was reached. The snapshot's stages are {@code saving}
+ * and {@code saved}. The revert's stages are {@code requested}, {@code accepted} and {@code over}
+ * (finished).
  */
 record RecordedRevert(String vm, Map<String, Long> stages) {
-    /** Whether the write may be newer than the snapshot and older than the revert. */
+    /** Returns whether the write may be newer than the snapshot and older than the revert. */
     boolean mayDiscard(ClientRequest write, long acknowledgedAt) {
         return write.vm().equals(vm)
                 && stages.containsKey("requested")

@@ -6,8 +6,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * On port 7 the guest answers each line with its number on that connection and the line itself: a
- * reply that is lost, doubled or another connection's shows.
+ * Checks the replies of the test guest's echo service. Each reply must consist of the request's
+ * sequence number within its connection, followed by the request's text. This detects lost,
+ * duplicate and misrouted replies.
  */
 final class RepliesMatchRule implements HistoryRule {
     private static final String NAME = "replies match requests";

@@ -7,18 +7,16 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A VM never runs twice: no boot of its guest answers what was asked after a later boot had
- * answered. Asked outside and in each server's own network, as a copy may be cut off with its
- * server.
+ * Checks that two instances of a VM never run at once. The guest reports a new boot ID each time it
+ * boots. After a client has received a new boot ID, no later request may be answered with an older
+ * ID.
+ *
+ * <p>Clients send requests from each server's own network as well as from outside, because an old
+ * instance may keep running on an isolated server.
  */
 final class SingleBootRule implements HistoryRule {
     private static final String NAME = "one boot at a time";
 
-    /**
-     * An answer that tells which boot of the guest gave it.
-     *
-     * @param network where the client was
-     */
     private record BootReply(String bootId, String network, long sentAt, Reply reply) {}
 
     @Override
@@ -28,7 +26,7 @@ final class SingleBootRule implements HistoryRule {
                 .toList();
     }
 
-    /** What clients saw of this VM, in the order of the answers. */
+    /** Returns the replies that contain the VM's boot ID, in chronological order. */
     private static List<BootReply> bootReplies(ChaosHistory history, String vm) {
         return history.requests().stream()
                 .filter(request -> request.vm().equals(vm) && request.port() == ClientRequest.BOOT_ID_PORT)

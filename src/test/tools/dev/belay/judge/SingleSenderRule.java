@@ -5,10 +5,10 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A VM is heard from one place. Two copies in lockstep are one boot and answer alike, so only the
- * number of answers tells: that both say that they have the VM's address. Two answers to one
- * question may come from the moment in which one copy takes over from the other; two answers to the
- * next question, too, do not.
+ * Checks that only one instance of a VM sends on the network, by counting the replies to ARP
+ * probes. Comparing reply contents would not suffice: a lockstep VM runs as two identical
+ * instances, one of which must stay silent. A failover can cause a duplicate reply to one probe,
+ * but not to two consecutive probes.
  */
 final class SingleSenderRule implements HistoryRule {
     private static final String NAME = "one instance on the network";

@@ -1,9 +1,8 @@
 package dev.belay.judge;
 
 /**
- * A broken promise.
- *
- * @param rule which one, in a word
- * @param at in ns, on the history's clock
+ * A violation of one of the cluster's guarantees, found by a {@link HistoryRule}.
+ * @param rule the name of the violated rule
+ * @param at the time in nanoseconds, on the same clock as {@link ChaosHistory}
  */
 public record Violation(String rule, long at, String vm, String description) {}

@@ -1,12 +1,14 @@
 package dev.belay.judge;
 
 /**
- * What the cluster said of a VM.
- *
- * @param server the server where it runs; empty: nowhere, or it was not said
+ * A VM's status, as reported by the cluster during a chaos test.
+ * @param at the time of the sample, in nanoseconds
+ * @param level the configured protection level
+ * @param protection the current protection state
+ * @param server the server that runs the VM, or "" if none was reported
  */
 record VmStatusSample(long at, String vm, String level, String protection, String server) {
-    /** Whether the next failure is covered, and no copy is under way. */
+    /** Returns whether the VM is fully synced and would survive the next failure. */
     boolean isProtected() {
         return protection.equals("PROTECTED");
     }

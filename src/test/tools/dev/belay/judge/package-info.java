@@ -1,6 +1,6 @@
 /**
- * Checks a recorded history for invariant violations. The checker depends only on the JDK, so it
- * shares no code with the system under test.
+ * Checks the recorded history of a chaos test for violated guarantees. This package depends only on
+ * the JDK, so it shares no code with the system under test.
  */
 @NullMarked
 package dev.belay.judge;

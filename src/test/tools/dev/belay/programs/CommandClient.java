@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** A program of this machine that talks to the guest, run anew for each question. */
+/** A client that makes each request to the guest by running a local program, such as ssh. */
 public final class CommandClient implements GuestConnection {
     private static final long TIMEOUT_SECONDS = 120;
 
@@ -17,17 +17,15 @@ public final class CommandClient implements GuestConnection {
         this.command = command;
     }
 
-    /** Logs in by SSH, and runs one command. */
+    /** Returns a client that logs in over SSH and runs a no-op command. */
     public static CommandClient login(DebianGuest guest) {
         return asRoot(guest, "true");
     }
 
-    /** Has root's shell in the guest run this line. */
     public static CommandClient asRoot(DebianGuest guest, String shellCommand) {
         return new CommandClient(sshCommand("ssh", guest, "root@" + guest.address(), shellCommand));
     }
 
-    /** Copies a file by SSH. */
     public static CommandClient copyBySsh(DebianGuest guest) {
         return new CommandClient(
                 sshCommand(
@@ -38,7 +36,6 @@ public final class CommandClient implements GuestConnection {
                         "root@" + guest.address() + ":/srv/files/scp"));
     }
 
-    /** Copies a file to the guest's share. */
     public static CommandClient copyToShare(DebianGuest guest) {
         return new CommandClient(
                 List.of(
@@ -50,7 +47,7 @@ public final class CommandClient implements GuestConnection {
                         "put \"" + guest.fileToUpload() + "\" smb"));
     }
 
-    /** OpenSSH's words for the guest, which nothing in this user's own settings changes. */
+    /** Builds an OpenSSH command line that ignores the user's own SSH configuration. */
     static List<String> sshCommand(String program, DebianGuest guest, String... args) {
         var command = new ArrayList<>(List.of(program, "-F", "none"));
         for (var option :

@@ -8,7 +8,7 @@ import java.sql.PreparedStatement;
 import java.sql.SQLException;
 import java.util.Properties;
 
-/** A connection to the guest's PostgreSQL, with the tables of pgbench. */
+/** A connection to the guest's PostgreSQL database, which contains the standard pgbench tables. */
 final class Database implements AutoCloseable {
     private final Connection connection;
 
@@ -27,7 +27,6 @@ final class Database implements AutoCloseable {
         }
     }
 
-    /** Something that one asks a data base. */
     @FunctionalInterface
     interface Work<T> {
         T run(Connection connection) throws SQLException;
@@ -41,7 +40,6 @@ final class Database implements AutoCloseable {
         }
     }
 
-    /** Answers a question that has one number for an answer. */
     static long queryLong(PreparedStatement statement) throws SQLException {
         try (var rows = statement.executeQuery()) {
             if (!rows.next()) {

@@ -3,7 +3,7 @@ package dev.belay.programs;
 import java.io.IOException;
 import java.util.function.BiPredicate;
 
-/** Lines in the guest's data base, numbered in the order in which they came. */
+/** An append-only log of sequentially numbered lines in the guest's database. */
 public final class DatabaseLines implements AutoCloseable {
     private static final int FETCH_SIZE = 1000;
 
@@ -13,7 +13,7 @@ public final class DatabaseLines implements AutoCloseable {
         database = new Database(guest);
     }
 
-    /** Adds a line, and returns its number once it is on the disk. */
+    /** Appends a line, and returns its number once it is durable. */
     public long append(String line) throws IOException {
         return database.execute(connection -> {
             try (var insert =
@@ -25,7 +25,6 @@ public final class DatabaseLines implements AutoCloseable {
         });
     }
 
-    /** The number of the last line. */
     public long lastLineNumber() throws IOException {
         return database.execute(connection -> {
             try (var query =
@@ -36,14 +35,14 @@ public final class DatabaseLines implements AutoCloseable {
     }
 
     /**
-     * Reads all lines in their order.
-     *
-     * @param visitor takes a line with its number, and says whether more are wanted
+     * Reads the lines in order.
+     * @param visitor a callback that receives each line's number and text, and returns false to
+     * stop reading
      */
     public void read(BiPredicate<Long, String> visitor) throws IOException {
         boolean _ =
                 database.execute(connection -> {
-                    // Only in a transaction the rows come in parts.
+                    // The driver honors the fetch size only inside a transaction.
                     connection.setAutoCommit(false);
                     try (var query =
                             connection.prepareStatement(
@@ -52,7 +51,7 @@ public final class DatabaseLines implements AutoCloseable {
                         try (var lines = query.executeQuery()) {
                             while (lines.next()
                                     && visitor.test(lines.getLong(1), lines.getString(2))) {
-                                // Each line is taken in the condition.
+                                // The loop condition consumes each row.
                             }
                         }
                         return true;

@@ -6,7 +6,9 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** Looks up an account, as {@code pgbench -S} does. */
+/**
+ * A read-only database client. Each request looks up a random account, as {@code pgbench -S} does.
+ */
 public final class DatabaseReader implements GuestConnection {
     static final int ACCOUNT_COUNT = 500_000;
     private static final int CLOCK_SAMPLES = 10;
@@ -31,8 +33,8 @@ public final class DatabaseReader implements GuestConnection {
     }
 
     /**
-     * How far the guest's clock is behind this machine's; negative when it is ahead. Of several
-     * looks the quickest counts, as its answer is the least old.
+     * Returns how far the guest's clock is behind the host's, or a negative value if it is ahead.
+     * This method queries the clock several times, and uses the reply with the shortest round trip.
      */
     public Duration clockLag() throws IOException {
         return database.execute(connection -> {

@@ -8,9 +8,9 @@ import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Books an amount on an account, a teller and a branch in one transaction, as {@code pgbench} does.
- * The entry in the history bears the writer's name and the transaction's number, so that {@link
- * TransactionAudit} can tell whether it is there.
+ * A database client that runs pgbench's standard banking transaction for each request. Each
+ * transaction also stores the writer's name and a sequence number in the history table, so that
+ * {@link TransactionAudit} can detect lost transactions.
  */
 public final class DatabaseWriter implements GuestConnection {
     private static final int BRANCH_COUNT = 5;
@@ -19,7 +19,7 @@ public final class DatabaseWriter implements GuestConnection {
 
     private final Database database;
 
-    /** The data base keeps what earlier writers wrote, so that each has another name. */
+    /** The name must be unique, because the database still holds the rows of earlier writers. */
     private final String name = UUID.randomUUID().toString().substring(0, 8);
 
     public DatabaseWriter(DebianGuest guest) throws IOException {

@@ -13,21 +13,20 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A VM of Debian with nginx, OpenSSH, PostgreSQL and Samba, as {@code deployment/guest/programs.sh}
- * makes it.
- *
- * @param imageDirectory the folder with its disk, kernel and keys
+ * A Debian test VM that runs nginx, OpenSSH, PostgreSQL and Samba. The script {@code
+ * deployment/guest/programs.sh} builds its image.
+ * @param imageDirectory the directory with the guest's disk image, kernel and keys
  */
 public record DebianGuest(String name, String address, Path imageDirectory) {
     private static final String IMAGE_DIRECTORY_ENV_VAR = "BELAY_GUEST_PROGRAMS";
     public static final int MEMORY_MIB = 512;
 
-    /** Under emulation systemd and all its services need a minute or two. */
+    /** On an emulated CPU, starting all services normally takes a minute or two. */
     public static final Duration BOOT_TIMEOUT = Duration.ofMinutes(10);
 
     private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
-    /** Creates such a VM at level RESTART, and waits until all its programs answer. */
+    /** Creates the VM with a mirrored disk, and waits until all its services respond. */
     public static DebianGuest create(Lab lab, String name, LabOptions.ProgressListener progress) {
         var imageDirectory = findImageDirectory();
         var vm = lab.createVm(name, address -> spec(name, address, imageDirectory));
@@ -72,7 +71,6 @@ public record DebianGuest(String name, String address, Path imageDirectory) {
                         .formatted(address));
     }
 
-    /** Waits until all its programs answer, as after a boot. */
     public void awaitServices(LabOptions.ProgressListener progress) {
         progress.report("booting Debian in VM " + name + ", which takes a minute or more");
         var deadline = System.nanoTime() + BOOT_TIMEOUT.toNanos();
@@ -115,7 +113,7 @@ public record DebianGuest(String name, String address, Path imageDirectory) {
         }
     }
 
-    /** A file of 8 MB, for clients to copy to the guest. */
+    /** Returns an 8 MB file for clients to copy to the guest. */
     Path fileToUpload() {
         return imageDirectory.resolve("parcel");
     }

@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** A lab server that has its own Debian system with libvirt, as its administrator uses it. */
+/**
+ * Runs an administrator's shell commands on a server of a test cluster. The server has its own
+ * Debian root file system, in which libvirt is installed.
+ */
 public record LibvirtServer(Lab lab, String name) {
     private static final Duration TIMEOUT = Duration.ofMinutes(4);
     private static final String SCRIPT =
@@ -52,7 +55,7 @@ public record LibvirtServer(Lab lab, String name) {
         return result.output().strip();
     }
 
-    /** Returns the shell command for {@code belay} on this server. */
+    /** Returns a shell command that runs the Belay CLI on this server. */
     public String belayCommand(String args) {
         var nodeCommand = lab.nodeCommand();
         return nodeCommand.subList(nodeCommand.indexOf(SCRIPT) + 1, nodeCommand.indexOf("node")).stream()
@@ -61,9 +64,8 @@ public record LibvirtServer(Lab lab, String name) {
     }
 
     /**
-     * Defines the test guest with {@code virt-install}, and returns its address.
-     *
-     * @param disk a new qcow2 file
+     * Defines a test VM with {@code virt-install}, and returns its IP address.
+     * @param disk the path of the qcow2 file to create
      */
     public String install(String vm, String disk, String options) {
         var address = lab.reserveAddress(vm);

@@ -11,8 +11,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Clients who hold their connections through whatever happens: some read a page by HTTPS, as many
- * write to the data base.
+ * Runs clients that keep their connections to a guest open while a test injects faults. Half of
+ * them read a page over HTTPS, and half write to the database.
  */
 public final class PersistentClients implements AutoCloseable {
     private static final Duration THINK_TIME = Duration.ofMillis(5);
@@ -21,13 +21,7 @@ public final class PersistentClients implements AutoCloseable {
     private final List<SteadyClient> webClients = new ArrayList<>();
     private final Map<String, SteadyClient> databaseClients = new HashMap<>();
 
-    /**
-     * What one kind of them saw.
-     *
-     * @param longestWait wait for a reply since the last {@link #resetLongestWaits}
-     * @param wrongReplies replies that were not the right ones
-     * @param disconnectReasons why each connection that was lost ended
-     */
+    /** The combined results of all web clients or all database clients. */
     public record Statistics(long replies, Duration longestWait, long wrongReplies, List<String> disconnectReasons) {
         private static Statistics of(List<SteadyClient.Stats> perClient) {
             return new Statistics(
@@ -48,9 +42,6 @@ public final class PersistentClients implements AutoCloseable {
         }
     }
 
-    /**
-     * @param clientsPerService how many of either kind there are
-     */
     public PersistentClients(DebianGuest guest, int clientsPerService) throws IOException {
         this.guest = guest;
         try {
@@ -73,19 +64,18 @@ public final class PersistentClients implements AutoCloseable {
         return Statistics.of(databaseClients.values().stream().map(SteadyClient::stats).toList());
     }
 
-    /** Waits until all have had some more replies, or lost their connection. */
+    /** Waits until each client has received further replies or lost its connection. */
     public void awaitReplies() {
         webClients.forEach(SteadyClient::awaitSettledStats);
         databaseClients.values().forEach(SteadyClient::awaitSettledStats);
     }
 
-    /** From now on the longest waits are counted anew. */
     public void resetLongestWaits() {
         webClients.forEach(SteadyClient::resetLongestWait);
         databaseClients.values().forEach(SteadyClient::resetLongestWait);
     }
 
-    /** Lets them ask no more, and compares what was acknowledged with what is there. */
+    /** Stops the clients, and compares the acknowledged transactions with the database. */
     public TransactionAudit stopAndAudit() throws IOException {
         webClients.forEach(SteadyClient::finish);
         var acknowledgedByWriter = new HashMap<String, Long>();

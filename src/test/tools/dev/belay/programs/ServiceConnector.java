@@ -3,12 +3,12 @@ package dev.belay.programs;
 import dev.belay.lab.GuestConnection;
 import java.io.IOException;
 
-/** How a client gets to one of the guest's programs. */
+/** Connects a client to a service in the guest. */
 @FunctionalInterface
 public interface ServiceConnector {
     GuestConnection open(DebianGuest guest) throws IOException;
 
-    /** The same for a client that connects anew for each question, as strangers do. */
+    /** Returns a connector whose clients open a new connection for each request. */
     static ServiceConnector perRequest(ServiceConnector connector) {
         return guest ->
                 new GuestConnection() {

@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 
-/** Somebody at a terminal over SSH, who types a key and waits until a program shows it. */
+/** Simulates typing over SSH: each request sends one key and waits for its echo. */
 public final class SshTerminalClient implements GuestConnection {
     private static final String READY_MARKER = "ready";
 

@@ -10,13 +10,10 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What the guest's data base has of the transactions that it acknowledged.
- *
- * @param acknowledged how many there were
- * @param missing how many of them are not there
- * @param duplicated entries that are there more than once
- * @param unexpected entries that nobody can have made
- * @param totals of all accounts, tellers, branches and the history, which must agree
+ * Compares the transactions that the guest's database acknowledged with those that it stored.
+ * @param unexpected the number of stored transactions that no client sent
+ * @param totals the sum of the amounts in each of pgbench's four tables; all four sums must be
+ * equal
  */
 public record TransactionAudit(long acknowledged, long missing, long duplicated, long unexpected, List<Long> totals) {
     private static final List<String> TOTAL_QUERIES =
@@ -27,10 +24,10 @@ public record TransactionAudit(long acknowledged, long missing, long duplicated,
                     "select coalesce(sum(delta), 0) from pgbench_history");
 
     /**
-     * Reads them.
-     *
-     * @param acknowledgedByWriter how many transactions of each {@link DatabaseWriter} were acknowledged. One
-     *     more may be there, whose acknowledgement was lost
+     * Audits the guest's database. Each writer may have one stored transaction that was not
+     * acknowledged, because the reply may have been lost.
+     * @param acknowledgedByWriter the number of acknowledged transactions, keyed by {@link
+     * DatabaseWriter} name
      */
     public static TransactionAudit of(DebianGuest guest, Map<String, Long> acknowledgedByWriter) throws IOException {
         try (var database = new Database(guest)) {
@@ -52,9 +49,8 @@ public record TransactionAudit(long acknowledged, long missing, long duplicated,
     }
 
     /**
-     * Compares what was acknowledged with what is there.
-     *
-     * @param storedByWriter the numbers of each writer's transactions
+     * Audits data that has already been read.
+     * @param storedByWriter the stored transaction numbers of each writer
      */
     static TransactionAudit of(Map<String, Long> acknowledgedByWriter, Map<String, List<Long>> storedByWriter, List<Long> totals) {
         long missing = 0;
@@ -96,7 +92,6 @@ public record TransactionAudit(long acknowledged, long missing, long duplicated,
         return numbers;
     }
 
-    /** Whether nothing that was acknowledged is missing, and all fits together. */
     public boolean isConsistent() {
         return missing == 0
                 && duplicated == 0

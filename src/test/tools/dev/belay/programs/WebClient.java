@@ -21,8 +21,8 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 
 /**
- * One connection to the guest's web server, on which a page is asked for over and over. Java's own
- * client would connect again without a word when the connection is lost.
+ * Requests a page repeatedly over one connection to the guest's web server. The JDK's client is
+ * unsuitable, because it hides a lost connection by reconnecting.
  */
 public final class WebClient implements GuestConnection {
     private static final int HTTP_PORT = 80;
@@ -43,9 +43,7 @@ public final class WebClient implements GuestConnection {
         return http(guest, page, SteadyClient.REPLY_TIMEOUT);
     }
 
-    /**
-     * @param timeout for the connection, and for each reply
-     */
+    /** Connects over HTTP. The timeout applies to the connection attempt and to each reply. */
     public static WebClient http(DebianGuest guest, WebPage page, Duration timeout)
             throws IOException {
         var socket = connect(guest, HTTP_PORT, timeout);
@@ -61,9 +59,7 @@ public final class WebClient implements GuestConnection {
         return https(guest, page, SteadyClient.REPLY_TIMEOUT);
     }
 
-    /**
-     * @param timeout for the connection, and for each reply
-     */
+    /** Connects over HTTPS. The timeout applies to the connection attempt and to each reply. */
     public static WebClient https(DebianGuest guest, WebPage page, Duration timeout)
             throws IOException {
         var socket = connect(guest, HTTPS_PORT, timeout);
@@ -95,10 +91,7 @@ public final class WebClient implements GuestConnection {
         }
     }
 
-    /**
-     * A context of its own for each connection: with a common one, all but the first would resume
-     * its session.
-     */
+    /** Creates a separate context per connection, to prevent TLS session resumption. */
     private static SSLContext newTlsContext(Path certificate) throws IOException {
         try (var file = Files.newInputStream(certificate)) {
             var trustStore = KeyStore.getInstance(KeyStore.getDefaultType());
@@ -120,11 +113,7 @@ public final class WebClient implements GuestConnection {
         return page.matches(get(page.path()));
     }
 
-    /**
-     * Asks for any page.
-     *
-     * @param path without the slash at its beginning
-     */
+    /** Fetches a page. The path must have no leading slash. */
     public byte[] get(String path) throws IOException {
         socket.getOutputStream()
                 .write(

@@ -5,10 +5,10 @@ import java.util.Arrays;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** What the guest's web server has to give. */
+/** The pages on the guest's web server, with their expected content. */
 public enum WebPage {
     SMALL("small", "hello from the guest\n"),
-    /** Numbered lines, so that a part that is missing or there twice shows. */
+    /** A page of numbered lines, so that missing or duplicated data can be detected. */
     LARGE(
             "100k",
             IntStream.rangeClosed(1, 12_800)

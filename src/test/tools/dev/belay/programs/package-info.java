@@ -1,4 +1,6 @@
-/** A Debian guest that runs real applications, and clients for them. */
+/**
+ * A Debian test guest that runs real applications, together with clients for those applications.
+ */
 @NullMarked
 package dev.belay.programs;
 

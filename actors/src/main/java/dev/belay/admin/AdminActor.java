@@ -28,12 +28,13 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
 
 /**
- * The entry from the API into the actor system; every node has one. It refuses what older nodes
- * would not understand, and forwards the rest to the entity or server in charge, which replies to
- * the sender directly. It has no state and never waits.
+ * The API's entry point into the actor system on each node. It rejects requests that nodes with an
+ * older build do not support. It forwards all other requests to the responsible server or entity
+ * (sharded, event-sourced actor), which replies directly to the sender. This actor is stateless and
+ * never blocks.
  */
 public final class AdminActor {
-    /** Commands never leave their node. */
+    /** A message to this actor. Commands are sent only within a node. */
     public sealed interface Command {}
 
     public record ToVm(VmName vm, VmInput.Request input, RequestAudited audit, ActorRef<Reply<VmState>> replyTo)
@@ -75,7 +76,8 @@ public final class AdminActor {
     }
 
     /**
-     * @param requiredVersion the first cluster version that understands an input
+     * Creates the actor's behavior.
+     * @param requiredVersion returns the lowest cluster version that supports an input
      */
     public static Behavior<Command> create(
             NodeVersions versions,
@@ -94,7 +96,7 @@ public final class AdminActor {
     }
 
     private Behavior<Command> forward(Command command) {
-        // Nodes of the first cluster version do not understand who made a request.
+        // The first cluster version does not support audit information in requests.
         boolean includeAudit = versions.clusterVersion() > ClusterVersion.FIRST;
         switch (command) {
             case ToVm(var vm, var input, var audit, var replyTo) when acceptOrReject(input, replyTo) -> {
@@ -117,7 +119,7 @@ public final class AdminActor {
                     when isMemberListOfNewCluster(singleton) || acceptOrReject(request.input(), request.replyTo()) ->
                     sharding.entityRefFor(SingletonEntity.key(singleton.region()), singleton.id())
                             .tell(request);
-            case ToVm _, ToServer _, ToCluster _, ToSingleton<?, ?> _ -> {} // Refused.
+            case ToVm _, ToServer _, ToCluster _, ToSingleton<?, ?> _ -> {} // Already rejected by acceptOrReject.
             case GetVmState(var vm, var replyTo) ->
                     sharding.entityRefFor(VmEntity.KEY, vm.value())
                             .tell(new VmEntity.GetState(replyTo));
@@ -126,12 +128,19 @@ public final class AdminActor {
         return Behaviors.same();
     }
 
-    /** A new cluster is at the first version for a moment; the member list itself explains that. */
+    /**
+     * Returns whether the request targets the member list of a new cluster, which is briefly at the
+     * first cluster version. Such a request skips the version check, because the member list gives
+     * a more specific explanation.
+     */
     private boolean isMemberListOfNewCluster(Singleton<?, ?, ?> singleton) {
         return singleton.equals(Singletons.MEMBERS) && versions.clusterVersion() == ClusterVersion.FIRST;
     }
 
-    /** Replies with a refusal if the cluster version does not allow the input. */
+    /**
+     * Returns whether the cluster version allows the input, and replies with a rejection if it does
+     * not.
+     */
     private <S> boolean acceptOrReject(Object input, ActorRef<Reply<S>> replyTo) {
         var refusal = versions.refusalReason(requiredVersion.applyAsInt(input));
         refusal.ifPresent(reason -> replyTo.tell(Reply.conflict(reason)));

@@ -11,10 +11,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What this node knows of the cluster. It may lag, so it informs and advises but proves nothing.
+ * Read access to this node's copy of the cluster state. The copy may lag, so it is suitable for
+ * display and advice but not for safety decisions.
  */
 public interface ClusterReader {
-    /** All VMs, by name. */
+    /** Returns all VMs, sorted by name. */
     List<VmState.Present> vms();
 
     List<NodeInfo> nodes();
@@ -25,23 +26,32 @@ public interface ClusterReader {
 
     <S> S state(Singleton<?, ?, S> singleton);
 
-    /** Returns what a node last reported about itself. */
+    /** Returns the latest report that the given node sent about itself. */
     Optional<NodeReport> report(ServerName node);
 
-    /** Returns what only this node knows to be worth telling, such as a drill in progress. */
+    /**
+     * Returns the notices that exist only on this node, such as the notice that a failover drill is
+     * in progress.
+     */
     List<Concern> notices();
 
-    /** Whether this node follows the cluster log. Otherwise all that it knows may be old. */
+    /**
+     * Returns whether this node is receiving updates from the journal (the replicated event log).
+     * If it is not, all of its state may be stale.
+     */
     boolean isCurrent();
 
-    /** Grows with every change of what this node knows. */
+    /** Returns a counter that increases whenever this node's copy of the state changes. */
     long changeCount();
 
     Readiness readiness();
 
-    /** Returns the cluster version. */
+    /** Returns the cluster version, which identifies the message and storage formats in use. */
     int version();
 
-    /** Returns why the cluster cannot use what came with a version yet; empty: it can. */
+    /**
+     * Returns the reason why features of the given cluster version are not available yet, or empty
+     * if they are.
+     */
     Optional<String> versionRefusal(int requiredVersion);
 }

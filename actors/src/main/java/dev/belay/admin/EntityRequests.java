@@ -14,15 +14,16 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Sends requests to entities, wherever they run. A failed stage means that the outcome is unknown.
+ * Sends requests to entities, wherever in the cluster they run. An entity is the event-sourced
+ * actor for a VM, a server or a piece of cluster-wide state. If a returned stage fails, the outcome
+ * of the request is unknown.
  */
 public interface EntityRequests {
     /**
-     * A VM's state as its entity tells it or, if that does not answer in time, as this node's copy
-     * of the journal has it.
-     *
-     * @param current whether the entity answered and the journal has a leader. Otherwise other
-     *     nodes may have decided more since: this one may be cut off from them
+     * A VM's state as reported by its entity. If the entity does not reply in time, the state comes
+     * from this node's copy of the journal.
+     * @param current whether the entity replied and the journal has a Raft leader. If false, this
+     * node may be partitioned from the others and the state may be stale
      */
     record VmLookup(VmState state, boolean current) {}
 
@@ -36,7 +37,8 @@ public interface EntityRequests {
     CompletionStage<Reply<ClusterState>> request(ClusterInput.Request request, RequestAudited audit);
 
     /**
-     * @param audit who made the request; empty: Belay itself
+     * Sends a request to a singleton entity.
+     * @param audit identifies the requester; empty for Belay's internal requests
      */
     <I, S> CompletionStage<Reply<S>> request(
             Singleton<I, ?, S> singleton, I input, Optional<RequestAudited> audit);

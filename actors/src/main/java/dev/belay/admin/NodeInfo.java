@@ -8,20 +8,20 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * One node as this node sees it.
- *
- * @param role {@code server} or {@code witness}
- * @param state {@code up}, {@code quarantined}, {@code unreachable}, {@code frozen}, {@code
- *     out-of-reach}, {@code fencing}, {@code fenced}, {@code absent} (configured, never joined)
- * @param server what the journal knows; empty for a witness and for a server that was never
- *     admitted
- * @param clockAhead how far its clock is ahead of the clock of the node that answers; negative:
- *     behind. Empty: hardly at all, or not known
- * @param openToAll whether its API answers anybody who reaches it, without a token; empty: not
- *     known
- * @param cutOffFrom nodes that it does not hear, or that do not hear it, though others hear both
- * @param fenceAgentError why its fence agent would fail if the node that answers called it now;
- *     empty: it has none, or it works as far as that is known
+ * The status of a cluster node, as observed by the local node.
+ * @param role {@code server} (runs VMs) or {@code witness} (only votes)
+ * @param state {@code up}, {@code quarantined}, {@code unreachable}, {@code frozen} (fencing is
+ * suspended), {@code out-of-reach} (unreachable together with its lockstep peers), {@code fencing},
+ * {@code fenced} or {@code absent} (configured but never joined)
+ * @param server the state recorded in the journal; empty for a witness and for a server that was
+ * never admitted
+ * @param clockAhead how far the node's clock is ahead of the local clock (negative if behind);
+ * empty if negligible or unknown
+ * @param openToAll whether the node's API accepts requests without a token; empty if unknown
+ * @param cutOffFrom the peers to which the node's direct link is down in at least one direction.
+ * Other nodes still reach both the node and these peers
+ * @param fenceAgentError the reason why the node's fence agent would fail if the local node called
+ * it now; empty if there is no agent or no known problem
  */
 public record NodeInfo(
         ServerName name,
@@ -37,7 +37,6 @@ public record NodeInfo(
         Optional<Boolean> openToAll,
         List<ServerName> cutOffFrom,
         Optional<String> fenceAgentError) {
-    /** The same node, as if only these ran there. */
     public NodeInfo withVms(List<VmName> newVms) {
         return new NodeInfo(
                 name,

@@ -5,10 +5,10 @@ import dev.belay.model.ServerName;
 import java.util.Optional;
 
 /**
- * Whether this node can do its work.
- *
- * @param ready whether it has joined the cluster, its journal answers and, if it is a server, it is
- *     admitted; otherwise {@code reason} says what is missing
+ * Whether this node is ready to serve requests.
+ * @param ready true if the node has joined the cluster and its journal responds. A server must also
+ * have been admitted to run VMs
+ * @param reason the unmet condition if the node is not ready
  */
 public record Readiness(
         boolean ready, @WireName("why") String reason, ServerName node, Optional<String> journalLeader) {}

@@ -15,32 +15,32 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** Asks servers the questions of {@link ServerQueryHandler}. */
+/** Sends queries to the {@link ServerQueryHandler} of any server. */
 public interface ServerQueries {
-    /** The usual time to wait for an answer. */
     Duration DEFAULT_TIMEOUT = Duration.ofSeconds(3);
 
-    /** Creates a question, given where the answer goes. */
+    /** Creates a query message for a given reply address. */
     interface Query<A> extends Function<ActorRef<A>, ServerNode.Message> {}
 
-    /** Returns the servers that this node hears, including itself. */
+    /** Returns the servers that are reachable from this node, including this node itself. */
     List<ServerName> reachableServers();
 
-    /** Fails if the server does not answer in time. */
+    /** Sends a query. The stage fails if the server does not reply in time. */
     <A> CompletionStage<A> ask(ServerName server, Query<A> query, Duration timeout);
 
-    /** Asks a question that opens a stream. Closing either direction closes both. */
+    /** Sends a query that opens a bidirectional stream. Closing either direction closes both. */
     CompletionStage<Reply<GuestStreams>> open(
             ServerName server, Query<ServerQueryHandler.ChannelOpened> query);
 
-    /** Like the other {@code open}, for a stream that may take this much longer to open. */
+    /** Opens a bidirectional stream, allowing extra time for it to open. */
     default CompletionStage<Reply<GuestStreams>> open(
             ServerName server, Query<ServerQueryHandler.ChannelOpened> query, Duration extraTimeout) {
         return open(server, query);
     }
 
     /**
-     * Asks those of the servers that are reachable, and leaves out any that do not answer in time.
+     * Queries the given servers. Servers that are unreachable or do not reply in time are omitted
+     * from the result.
      */
     default <A> CompletionStage<Map<ServerName, A>> askEach(
             Collection<ServerName> servers, Query<A> query, Duration timeout) {

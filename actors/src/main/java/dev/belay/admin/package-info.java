@@ -1,4 +1,7 @@
-/** The admin actor, and the three interfaces through which features reach the cluster. */
+/**
+ * The admin actor, and the interfaces that feature code uses to read the cluster state, request
+ * changes and query servers.
+ */
 @NullMarked
 package dev.belay.admin;
 

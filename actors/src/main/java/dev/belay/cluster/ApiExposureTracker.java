@@ -5,16 +5,12 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Which nodes' APIs answer anybody who reaches them, as each says of itself over its {@link
- * LivenessPort}. For people: nothing is decided by it.
+ * Tracks which nodes have an open API, meaning that it accepts unauthenticated requests. Each node
+ * reports this through its {@link LivenessPort}. The result is used only for display.
  */
 public final class ApiExposureTracker extends PeerPoller<Boolean> {
     private volatile boolean localApiOpen;
 
-    /**
-     * @param livenessPort that of the other nodes' lifelines
-     * @param localApiOpen whether this node's API answers anybody
-     */
     public ApiExposureTracker(NodeDirectory directory, int livenessPort, boolean localApiOpen) {
         super(directory, livenessPort, LivenessPort.API_ACCESS_REQUEST, EvictionPolicy.IF_UNREACHABLE_OR_INVALID);
         this.localApiOpen = localApiOpen;
@@ -25,8 +21,8 @@ public final class ApiExposureTracker extends PeerPoller<Boolean> {
     }
 
     /**
-     * Whether that node's API answers anybody; empty: the node does not answer, or is too old to
-     * know.
+     * Returns whether the node's API is open, or empty if the node is unreachable or its release
+     * does not report this.
      */
     public Optional<Boolean> isOpen(ServerName node) {
         return node.equals(directory.self()) ? Optional.of(localApiOpen) : cached(node);

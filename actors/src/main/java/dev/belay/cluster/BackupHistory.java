@@ -24,10 +24,15 @@ import java.util.SequencedMap;
 import java.util.UUID;
 
 /**
- * Collects from the journal what proves that a backup is ours, and where backups went. Thread-safe.
+ * Derives the history of backups from the journal. It tracks the targets (parent directories) in
+ * which backups were stored. It also computes the cluster ID and VM IDs that mark a backup as
+ * belonging to this cluster. This class is thread-safe.
  */
 public final class BackupHistory {
-    /** The list has to fit into one message. Older backups without a manifest are never removed. */
+    /**
+     * The list of a VM's scheduled backups must fit into one message. If a backup drops off the
+     * list and has no manifest, retention never deletes it.
+     */
     private static final int MAX_RECORDED_BACKUPS = 500;
 
     private String clusterId = "";
@@ -38,7 +43,7 @@ public final class BackupHistory {
     private final Map<VmName, Deque<String>> scheduledBackups = new HashMap<>();
     private final Map<String, SequencedMap<ServerName, StoredBackup>> latestBackupsByTarget = new HashMap<>();
 
-    /** Takes every entry of the journal, in order. */
+    /** Applies a journal entry. The caller must pass every entry, in order. */
     public synchronized void apply(JournalFeed.Entry entry) {
         if (entry.event() instanceof BackupPlanEvent event) {
             owners.apply(event);
@@ -52,7 +57,8 @@ public final class BackupHistory {
                 var vmId = uuid(clusterId + " " + idSeed);
                 vmIds.put(vm, vmId);
                 owners.create(vmId, created.spec());
-                // Retention continues the series of the backup that these images are in.
+                // If the VM was restored from a backup, the retention policy treats its new backups
+                // as part of the same series.
                 var source = BackupSources.restoredFrom(created.spec());
                 restoredImages.put(
                         vm,
@@ -72,7 +78,10 @@ public final class BackupHistory {
         }
     }
 
-    /** Takes every change of a VM's state, after its entry. */
+    /**
+     * Applies a change of a VM's state. The caller must pass every change, after the corresponding
+     * journal entry.
+     */
     public synchronized void apply(VmState before, VmEvent event, VmState after) {
         if (before instanceof VmState.Present previous) {
             var spec = (after instanceof VmState.Present current ? current : previous).vm().spec();
@@ -87,7 +96,10 @@ public final class BackupHistory {
         return owners;
     }
 
-    /** Returns the VM as it was before the last revert that replaced disks it had run from. */
+    /**
+     * Returns the VM as it was before its last revert to a backup. A revert is ignored if the VM
+     * never ran on the replaced disks.
+     */
     public synchronized Optional<Vm> vmBeforeRevert(VmName vm) {
         return Optional.ofNullable(vmsBeforeRevert.get(vm));
     }
@@ -105,8 +117,8 @@ public final class BackupHistory {
     }
 
     /**
-     * Returns the history for a new backup in {@code directory}; empty if this node has not read of
-     * the VM yet.
+     * Returns the context for a new backup in the given directory, or empty if this node has not
+     * read the VM's creation event yet.
      */
     public synchronized Optional<BackupContext> contextFor(
             VmSpec spec, String directory, BackupOptions options) {
@@ -137,7 +149,7 @@ public final class BackupHistory {
         return UUID.nameUUIDFromBytes(text.getBytes(StandardCharsets.UTF_8)).toString();
     }
 
-    /** Returns the ID in this cluster's backups; empty before its first VM. */
+    /** Returns the cluster ID that is stored in backups, or empty until the first VM is created. */
     public synchronized Optional<String> clusterId() {
         return Optional.of(clusterId).filter(id -> !id.isEmpty());
     }

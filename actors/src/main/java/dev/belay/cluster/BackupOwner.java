@@ -10,12 +10,12 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The identity that backups and snapshots belong to. A new VM continues a deleted one of the same
- * name only if it is restored from its backup, reuses its disks, or is the same libvirt domain.
- *
- * @param vmIds one for each time that the VM was created, oldest first
- * @param targets the directories in which its backups were stored
- * @param backups the names of the disks in each backup, by the name of its directory
+ * The VM identity to which backups and snapshots belong. An identity can outlive a deleted VM. A
+ * new VM of the same name inherits it only if the new VM is restored from the old VM's backup,
+ * reuses the old disks, or is the same libvirt domain.
+ * @param vmIds the IDs of all VMs that have had this identity, oldest first
+ * @param targets the directories in which the VM's backups were stored
+ * @param backups the disk names in each backup, keyed by the backup's directory name
  */
 public record BackupOwner(
         VmSpec spec,
@@ -32,7 +32,10 @@ public record BackupOwner(
         return vmIds.getFirst();
     }
 
-    /** Returns the disks that the VM has gained since a backup, as far as the log shows. */
+    /**
+     * Returns the disks that were added to the VM after the given backup. The result is empty if
+     * the journal does not record that backup.
+     */
     public List<String> disksNotIn(String directory) {
         var currentDisks = BackupSources.diskNames(spec);
         var savedDisks = backups.getOrDefault(directory, currentDisks);

@@ -16,14 +16,20 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** Derives each {@link BackupOwner} from the cluster log. Thread-safe. */
+/**
+ * Derives from the journal which VM owns which backups and snapshots (see {@link BackupOwner}).
+ * This class is thread-safe.
+ */
 public final class BackupOwners {
-    /** All VMs that ever had a name, oldest first. */
+    /** For each name, all VMs that have ever used it, oldest first. */
     private final Map<VmName, List<Generation>> byName = new HashMap<>();
 
     private final Map<String, Generation> byId = new HashMap<>();
 
-    /** Whose backup each schedule last made, or for whom it was set. */
+    /**
+     * Backup schedules are keyed by VM name. This map holds the VM for which each schedule was last
+     * configured or run.
+     */
     private final Map<VmName, Generation> scheduleOwners = new HashMap<>();
 
     /** One VM from its creation to its deletion. */
@@ -39,7 +45,7 @@ public final class BackupOwners {
         }
     }
 
-    /** What the generations of one owner share. */
+    /** The state shared by all generations of an owner. */
     private static final class Identity {
         final Set<String> targets = new TreeSet<>();
         final Map<String, List<String>> backups = new HashMap<>();
@@ -61,7 +67,10 @@ public final class BackupOwners {
         byId.put(id, generation);
     }
 
-    /** Takes an event of an existing VM, with the specification that the VM has afterward. */
+    /**
+     * Applies an event to an existing VM.
+     * @param spec the VM's specification after the event
+     */
     synchronized void apply(VmSpec spec, VmEvent event) {
         var vm = generationsNamed(spec.name()).getLast();
         vm.spec = spec;
@@ -117,7 +126,9 @@ public final class BackupOwners {
                 identity.snapshots.stream().filter(snapshot -> !snapshot.isReplacedBy(name, directory)).toList();
     }
 
-    /** Returns the owner that has this name, or had it last. */
+    /**
+     * Returns the owner for the most recent VM with the given name, even if that VM was deleted.
+     */
     public synchronized Optional<BackupOwner> findByName(VmName name) {
         return latestGeneration(name).map(this::toOwner);
     }
@@ -126,7 +137,7 @@ public final class BackupOwners {
         return findGeneration(vmId).map(this::toOwner);
     }
 
-    /** Returns the owners that have backups or snapshots, including deleted ones. */
+    /** Returns the owners that have backups or snapshots, even if their VMs were deleted. */
     public synchronized List<BackupOwner> ownersWithBackups() {
         var owners = new HashMap<Identity, BackupOwner>();
         for (var vm : byId.values()) {
@@ -148,7 +159,10 @@ public final class BackupOwners {
         return pending;
     }
 
-    /** Whether the results of the schedule under this name are those of another, deleted VM. */
+    /**
+     * Returns whether the results of the backup schedule belong to an unrelated, deleted VM of the
+     * same name.
+     */
     public synchronized boolean hasInheritedSchedule(VmName name) {
         var scheduleOwner = scheduleOwners.get(name);
         return scheduleOwner != null && !scheduleOwner.identity.equals(generationsNamed(name).getLast().identity);

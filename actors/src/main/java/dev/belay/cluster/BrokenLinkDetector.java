@@ -10,23 +10,25 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Finds nodes that do not hear each other though others hear both: only the wire between them is
- * cut. Nobody is fenced for that (safety.md 17), so a person has to be told. When a node dies, some
- * miss it sooner than others; that is over in a moment, and does not count.
+ * Detects broken links: pairs of nodes that cannot reach each other although other nodes reach
+ * both. Neither node is fenced in that case (safety.md 17), so the operator must be notified. Brief
+ * outages are ignored, because a failed node looks like a broken link until all nodes have detected
+ * the failure.
  */
 final class BrokenLinkDetector {
     private static final Duration MIN_OUTAGE = Duration.ofSeconds(5);
 
     private record Link(ServerName from, ServerName to) {}
 
-    /** Since when each wire has been cut. */
     private final Map<Link, Duration> brokenSince = new HashMap<>();
 
     /**
-     * @param observersByUnreachable for each missed node, those that miss it
-     * @param respondingNodes nodes that are heard by anybody on the side of the majority
-     * @param now on a clock that never jumps
-     * @return for each node those at the other ends of its cut wires
+     * Updates the set of broken links from the current reachability.
+     * @param observersByUnreachable for each unreachable node, the nodes that cannot reach it
+     * @param respondingNodes the nodes that are reachable from at least one node in the majority
+     * partition
+     * @param now the time on a monotonic clock
+     * @return for each node, the peers to which its link is broken
      */
     Map<ServerName, List<ServerName>> update(
             Map<ServerName, Set<ServerName>> observersByUnreachable, Set<ServerName> respondingNodes, Duration now) {

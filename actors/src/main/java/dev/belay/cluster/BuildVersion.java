@@ -4,23 +4,24 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * The build of Belay that a node runs, as members of the cluster tell it to each other in Pekko's
- * {@code app-version}.
- *
- * @param release its name, as {@code belay --version} tells it; empty for the two first releases,
- *     which do not tell
- * @param maxClusterVersion the newest cluster version that it speaks
+ * The build of Belay that a node runs. Cluster members exchange it in Pekko's {@code app-version}.
+ * @param release the release name as printed by {@code belay --version}; empty for the first two
+ * releases, which do not report it
+ * @param maxClusterVersion the highest cluster version that the build supports
  */
 public record BuildVersion(String release, int maxClusterVersion) {
     private static final BuildVersion UNKNOWN = new BuildVersion("", ClusterVersion.FIRST);
 
-    /** This process' own. */
+    /** Returns the build of this process. */
     public static BuildVersion current() {
         var release = BuildVersion.class.getPackage().getImplementationVersion();
         return new BuildVersion(release == null ? "development" : release, ClusterVersion.NEWEST);
     }
 
-    /** One word without dots: Pekko takes what has dots for a number of three parts at most. */
+    /**
+     * Encodes this build without dots, because Pekko parses a dotted string as a version number of
+     * at most three parts.
+     */
     public String toAppVersion() {
         return maxClusterVersion + "-" + release.replace('.', '_');
     }
@@ -38,7 +39,6 @@ public record BuildVersion(String release, int maxClusterVersion) {
         }
     }
 
-    /** The cluster versions that it speaks. */
     public List<Integer> supportedVersions() {
         return IntStream.rangeClosed(Math.max(ClusterVersion.FIRST, maxClusterVersion - 1), maxClusterVersion)
                 .boxed()

@@ -5,36 +5,44 @@ import java.util.UUID;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The journal's word on who may found a new Pekko cluster. Every process of a node says that it
- * booted, later that it joined. Founding is granted only while a majority of the voters are booted
- * and not joined; the grant itself counts as joined, so two nodes can never found side by side.
+ * Uses the journal to decide which node may be the founder (first member) of a new Pekko cluster.
+ * Each node process records that it has booted, and later that it has joined. A node may become the
+ * founder only while a majority of the voting nodes have booted but not joined. The founder
+ * immediately counts as joined, so two nodes can never create clusters concurrently.
  */
 public interface ClusterFormation {
     sealed interface FoundingResult {
-        /** Found the cluster: you are its first member. */
+        /** The caller should create the cluster as its first member. */
         record Granted(long generation) implements FoundingResult {}
 
-        /** Another node founded it, or may still do so: keep looking for members. */
+        /**
+         * Another node has created the cluster or may still do so. The caller should keep searching
+         * for members.
+         */
         record Refused(String reason) implements FoundingResult {}
     }
 
-    /** A fresh process ({@code runId}) of this node is up and in no cluster. Repeats are harmless. */
+    /**
+     * Records that a new process of the node has started and is not in a cluster. This method is
+     * idempotent.
+     */
     CompletionStage<Void> recordBoot(ServerName node, UUID runId);
 
     /**
-     * May this process found a cluster? Refused also for a run that is not the node's newest.
-     *
-     * @param requireAllVoters granted only while every voter is booted and not joined: then there is no cluster
-     *     to be looked for first
+     * Requests permission to create a cluster. Only the node's latest process can receive
+     * permission.
+     * @param requireAllVoters whether to require that all voters, not just a majority, have booted
+     * but not joined. In that case no cluster can exist, so the caller need not search for one
+     * first
      */
     CompletionStage<FoundingResult> requestFounding(ServerName node, UUID runId, boolean requireAllVoters);
 
-    /** This process is a member of the cluster of the newest generation. */
+    /** Records that the process is a member of the newest cluster generation. */
     CompletionStage<Void> recordJoin(ServerName node, UUID runId);
 
     /**
-     * The generation of the cluster that was founded last, as far as this node's copy of the
-     * journal knows; 0: none was ever founded.
+     * Returns the generation (sequence number) of the newest cluster, or 0 if there is none. The
+     * value comes from the local copy of the journal.
      */
     long newestGeneration();
 }

@@ -50,9 +50,10 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * What this node knows of all VMs and servers: its copy of the journal, folded, with what
- * membership sees now. It may lag a moment behind the entities, so it advises and shows, and proves
- * nothing. Thread-safe; nothing of it survives the process.
+ * This node's read model of all VMs and servers, built from the local copy of the journal (the
+ * replicated event log) and from current cluster membership. It may lag slightly behind the
+ * entities (the actors that write the events), so it is suitable for display and advice but not for
+ * safety decisions. The model is thread-safe and kept in memory only.
  */
 public final class ClusterModel implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterModel.class);
@@ -60,8 +61,8 @@ public final class ClusterModel implements AutoCloseable {
     private static final Comparator<VmName> BY_NAME = Comparator.comparing(VmName::value);
 
     /**
-     * A server counts as heard again only after this long, as two servers that were cut off
-     * together do not come back at the same moment.
+     * How long a server must have been responding before it counts as reachable again. The delay is
+     * needed because two servers that were cut off together do not reconnect at the same instant.
      */
     private static final Duration RECONNECT_GRACE_PERIOD = Duration.ofSeconds(5);
 
@@ -69,7 +70,7 @@ public final class ClusterModel implements AutoCloseable {
     private final DisarmCountdown disarmCountdown;
     private final Map<VmName, VmState> vms = new ConcurrentHashMap<>();
 
-    // Parts of the above, so that nobody has to look through all VMs.
+    // These subsets of vms save callers from scanning all VMs.
     private final Map<VmName, Present> existingVms = new ConcurrentSkipListMap<>(BY_NAME);
     private final Map<VmName, Present> activeVms = new ConcurrentSkipListMap<>(BY_NAME);
     private final Map<VmName, Present> vmsClaimingMemory = new ConcurrentSkipListMap<>(BY_NAME);
@@ -78,7 +79,7 @@ public final class ClusterModel implements AutoCloseable {
     private final Map<String, Long> lastSequenceNrs = new ConcurrentHashMap<>();
     private final Map<VmName, Present> vmsWithStartOrder = new ConcurrentHashMap<>();
 
-    /** VMs that started a moment ago, with the time of that start. */
+    /** The start times of recently started VMs. */
     private final Map<VmName, Instant> bootingVms = new ConcurrentHashMap<>();
 
     private final BackupHistory backupHistory = new BackupHistory();
@@ -86,10 +87,9 @@ public final class ClusterModel implements AutoCloseable {
     private final Semaphore appendSignal = new Semaphore(1);
     private final Thread readerThread;
 
-    /** Whether the last reading of the journal failed. Only the follower's thread uses this. */
+    /** Accessed only by the reader thread. */
     private boolean lastReadFailed;
 
-    /** Up to this offset all events of the journal were read here. */
     private volatile long lastReadOffset;
 
     private volatile ClusterState cluster = ClusterState.INITIAL;
@@ -98,24 +98,18 @@ public final class ClusterModel implements AutoCloseable {
 
     private volatile Set<ServerName> reachable = Set.of();
 
-    /** How often something here has changed. */
     private final AtomicLong changeCount = new AtomicLong();
 
     private volatile CachedView cachedView = new CachedView(-1, ClusterView.EMPTY);
     private volatile CachedView cachedDisplayView = new CachedView(-1, ClusterView.EMPTY);
 
-    /** A view, and how many changes there had been when it was built. */
     private record CachedView(long changeCount, ClusterView view) {}
 
-    /** Since when each node has answered, on this node's clock that never jumps. */
     private volatile Map<ServerName, TimeMark> respondingSince = Map.of();
 
     private volatile Map<ServerName, List<ServerName>> brokenLinks = Map.of();
     private volatile Runnable unsubscribe = () -> {};
 
-    /**
-     * @param disarmCountdown told of each disarming as it begins
-     */
     public ClusterModel(JournalFeed feed, DisarmCountdown disarmCountdown) {
         this.feed = feed;
         this.disarmCountdown = disarmCountdown;
@@ -158,12 +152,13 @@ public final class ClusterModel implements AutoCloseable {
                 }
                 lastReadFailed = false;
                 lastReadOffset = Math.max(nextOffset - 1, page.isEmpty() ? endOffset : 0);
-                // A short page need not be the last one: it has a limit in bytes, too.
+                // A short page is not necessarily the last, because pages are also limited in
+                // bytes.
                 if (page.isEmpty() || nextOffset > feed.newestOffset()) {
                     return nextOffset;
                 }
             } catch (java.util.concurrent.ExecutionException e) {
-                // The first time the journal may just be about to open.
+                // A first failure may only mean that the journal is still opening.
                 LOG.atLevel(lastReadFailed ? Level.WARN : Level.DEBUG)
                         .log(
                                 "could not read the cluster log from offset {}: {}",
@@ -216,12 +211,13 @@ public final class ClusterModel implements AutoCloseable {
                     entry.persistenceId(),
                     e);
         }
-        // Last: whoever looks at it first, and at a state then, has one that is as new.
+        // The sequence number is updated last. A caller that reads it before the state therefore
+        // gets a state that is at least as recent.
         lastSequenceNrs.merge(entry.persistenceId(), entry.sequenceNr(), Math::max);
         changeCount.incrementAndGet();
     }
 
-    /** Remembers when each token was issued, which the accounts do not store. */
+    /** Records when each token was issued, because the account state does not store that time. */
     private void recordTokenLifetimes(Instant at) {
         var previousLifetimes = tokenLifetimes;
         tokenLifetimes =
@@ -235,7 +231,10 @@ public final class ClusterModel implements AutoCloseable {
                                                         new ValidityPeriod(at, token.credential().expiresAt()))));
     }
 
-    /** The wall clock only tells a recent start from one in the replayed history. */
+    /**
+     * Marks a VM as booting. The wall clock serves only to distinguish a recent start from a
+     * replayed event.
+     */
     private void recordBoot(VmName name, Instant at) {
         if (at.plus(StartOrder.BOOT_TIME).isAfter(Instant.now())) {
             bootingVms.put(name, at);
@@ -270,8 +269,9 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     /**
-     * Starts the countdown of a disarming, unless this node is no member yet: then the event may be
-     * old.
+     * Starts timing a disarm period, during which automatic failover is turned off. An event that
+     * is read before this node has joined the cluster is ignored, because it may be an old event
+     * that is being replayed.
      */
     private void startDisarmCountdown(ClusterEvent event) {
         if (event instanceof ClusterEvent.ClusterDisarmed(_, var disarmNumber, var disarmPeriod)
@@ -280,19 +280,23 @@ public final class ClusterModel implements AutoCloseable {
         }
     }
 
-    /** The number of the newest event of this persistence id that was read here; 0: none. */
+    /**
+     * Returns the sequence number of the last event applied for the persistence ID, or 0 if there
+     * is none.
+     */
     public long lastSequenceNr(String persistenceId) {
         return lastSequenceNrs.getOrDefault(persistenceId, 0L);
     }
 
-    /** Whether all events up to that offset of the journal were read here. */
+    /** Returns whether all journal events up to the offset have been applied. */
     public boolean hasRead(long offset) {
         return lastReadOffset >= offset;
     }
 
     /**
-     * @param reachableNodes nodes that this node hears
-     * @param respondingNodes nodes that this node or others on the side of the majority hear
+     * Records which nodes are reachable.
+     * @param reachableNodes the nodes that this node reaches directly
+     * @param respondingNodes the nodes that this node or any node on the majority side reaches
      */
     public void updateReachability(Set<ServerName> reachableNodes, Set<ServerName> respondingNodes) {
         var newRespondingSince = new HashMap<ServerName, TimeMark>();
@@ -304,10 +308,6 @@ public final class ClusterModel implements AutoCloseable {
         }
     }
 
-    /**
-     * @param links for each node those that it does not hear, or that do not hear it, though others
-     *     hear both
-     */
     void updateBrokenLinks(Map<ServerName, List<ServerName>> links) {
         if (!brokenLinks.equals(links)) {
             brokenLinks = Map.copyOf(links);
@@ -315,7 +315,10 @@ public final class ClusterModel implements AutoCloseable {
         }
     }
 
-    /** See {@link #brokenLinks(Map)}. */
+    /**
+     * Returns the peers to which the given node's direct link is down in at least one direction.
+     * Other nodes still reach both the node and these peers.
+     */
     public List<ServerName> cutOffFrom(ServerName name) {
         return brokenLinks.getOrDefault(name, List.of());
     }
@@ -325,7 +328,8 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     /**
-     * Whether all that this server runs is {@link UnreachablePairs}; false if anybody hears the server.
+     * Returns whether the server is unreachable from all nodes and hosts only lockstep VMs whose
+     * other server is unreachable too (see {@link UnreachablePairs}).
      */
     public boolean hostsOnlyUnreachablePairs(ServerName name) {
         return !respondingSince.containsKey(name)
@@ -336,8 +340,8 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     /**
-     * Whether this half's server does not answer, and has had no newer incarnation since it ran the
-     * half: in a newer one nothing of it runs.
+     * Returns whether a lockstep pair member may still be running on an unresponsive server. If the
+     * server has a newer incarnation (generation number), the member has certainly terminated.
      */
     private boolean isPairMemberUnreachable(RunRight member) {
         var firstResponse = respondingSince.get(member.server());
@@ -347,7 +351,7 @@ public final class ClusterModel implements AutoCloseable {
                 && registered.server().incarnation().equals(member.incarnation());
     }
 
-    /** Whether a VM may run on this server, which has not ended its incarnation. */
+    /** Returns whether the server is live and any VM is permitted to run there. */
     public boolean mayBeRunningVms(ServerName name) {
         return server(name).flatMap(ServerState::live).isPresent()
                 && activeVms.values().stream()
@@ -357,22 +361,22 @@ public final class ClusterModel implements AutoCloseable {
                         .anyMatch(runRight -> runRight.server().equals(name));
     }
 
-    /** Existing VMs by name, without deleted ones. The map changes as they do. */
+    /** Returns a live view of the existing VMs, sorted by name. */
     public Map<VmName, Present> vms() {
         return Collections.unmodifiableMap(existingVms);
     }
 
     /**
-     * The VMs of which something may run, or that wait for something: they need somebody who
-     * decides. All others are stopped, and whoever looks again and again can leave them out. The
-     * map changes as they do.
+     * Returns a live view of the VMs that may be running or have pending work, and therefore need a
+     * running entity. All other VMs are stopped, so periodic checks can skip them.
      */
     public Map<VmName, Present> activeVms() {
         return Collections.unmodifiableMap(activeVms);
     }
 
     /**
-     * Grows with every change here, so a caller that sees the same number again has missed nothing.
+     * Returns a counter that increases with every change, so an unchanged value means an unchanged
+     * model.
      */
     public long changeCount() {
         return changeCount.get();
@@ -405,7 +409,7 @@ public final class ClusterModel implements AutoCloseable {
         return backupHistory;
     }
 
-    /** The cluster's state, with the times of a disarming as this node's clock reads them. */
+    /** Returns the cluster state, with any disarm period converted to this node's clock. */
     public ClusterState cluster() {
         return cluster instanceof ClusterState.Disarmed(var disarmNumber, var disarmPeriod, var leaseTerms)
                 ? new ClusterState.Disarmed(disarmNumber, disarmCountdown.toLocalClock(disarmNumber, disarmPeriod), leaseTerms)
@@ -413,8 +417,8 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     /**
-     * What decisions see of the cluster. It stays the same object as long as nothing in it changes,
-     * so that callers can compare by identity.
+     * Returns the cluster view on which decisions are based. The same instance is returned until
+     * its content changes, so callers can compare by identity.
      */
     public ClusterView view() {
         var disarmPeriod = cluster().disarmPeriod();
@@ -452,8 +456,8 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     /**
-     * The same view, and in it the VMs that would find no room after a failure, which only people
-     * need.
+     * Returns the cluster view extended with the VMs that lack failover capacity. That information
+     * is needed only for display.
      */
     public ClusterView displayView() {
         var cached = cachedDisplayView;
@@ -468,8 +472,8 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     /**
-     * Memory that a server is being asked for and does not keep yet. Without it, VMs that are
-     * started together would all go to the same server.
+     * Returns the memory that has been requested from a server but is not reserved yet. If it were
+     * ignored, VMs that start together would all be placed on the same server.
      */
     private int pendingReservationsMiB(ServerName server, ServerState.Live state) {
         return activeVms.values().stream()

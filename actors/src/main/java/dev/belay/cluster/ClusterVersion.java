@@ -1,18 +1,21 @@
 package dev.belay.cluster;
 
 /**
- * The number that the journal holds for what its nodes say to each other and store. It rises when
- * all nodes understand more, and never falls. Each build works beside the release before it, so
- * that nodes can be updated one after the other, and opens the data of all earlier versions.
+ * The version of the message and storage formats in use, as recorded in the journal. It increases
+ * once all nodes support a newer version, and never decreases. Each build interoperates with the
+ * previous release to allow rolling updates, and reads the data of all earlier versions.
  */
 public final class ClusterVersion {
-    /** The version of all clusters that never stored one. */
+    /** The version of a cluster that has never stored its version. */
     public static final int FIRST = 1;
 
-    /** The newest version that this build speaks. */
+    /** The newest version that this build supports. */
     public static final int NEWEST = 4;
 
-    /** The newest version of the last release, beside which this build works. */
+    /**
+     * The oldest version with which this build interoperates. It equals the newest version of the
+     * previous release.
+     */
     public static final int OLDEST = NEWEST - 1;
 
     private ClusterVersion() {}

@@ -3,13 +3,15 @@ package dev.belay.cluster;
 import java.io.IOException;
 import java.net.ConnectException;
 
-/** What a connection that failed proves: only a refusal says that the kernel there lives. */
+/**
+ * Classifies connection errors. Only a refused connection proves that the remote kernel is running.
+ */
 public final class ConnectErrors {
     private ConnectErrors() {}
 
     /**
-     * Whether the connection was refused. "No route to host" is the same exception, and proves
-     * nothing.
+     * Returns whether the connection was refused. The message must be checked because "No route to
+     * host" uses the same exception type.
      */
     public static boolean isRefused(IOException e) {
         return e instanceof ConnectException && String.valueOf(e.getMessage()).contains("refused");

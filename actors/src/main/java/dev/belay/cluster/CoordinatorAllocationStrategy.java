@@ -15,15 +15,17 @@ import scala.concurrent.Future;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * Puts an entity on its arbiter: never on the server that it decides about while another voter
- * lives, rather on a witness (safety.md 25). One shard per entity, so each is placed by itself.
+ * Chooses the coordinator of each entity. An entity is the actor that manages a VM or server, and
+ * its coordinator is the node on which it runs. The strategy prefers a witness (a node that runs no
+ * VMs). It places an entity on a server that the entity manages only if no other voting node is
+ * alive (safety.md 25). Each entity has its own shard so that it can be placed individually.
  */
 public final class CoordinatorAllocationStrategy extends ShardCoordinator.AbstractShardAllocationStrategy {
     /**
-     * What there is to know of an entity.
-     *
-     * @param servers that it decides about, if any; the first is the one that runs the VM
-     * @param settled no action is pending, so that it may move
+     * The facts that determine an entity's placement.
+     * @param servers the servers that the entity manages, if any. For a VM's entity, the VM's
+     * primary server comes first
+     * @param settled whether the entity has no pending action and may therefore be relocated
      */
     public record EntityInfo(List<ServerName> servers, boolean settled) {
         public EntityInfo {
@@ -38,7 +40,8 @@ public final class CoordinatorAllocationStrategy extends ShardCoordinator.Abstra
     private final Function<String, EntityInfo> entityLookup;
 
     /**
-     * @param entityLookup finds an entity by its shard's id, which is the entity's own
+     * Creates the strategy.
+     * @param entityLookup looks up an entity by shard ID, which equals the entity ID
      */
     public CoordinatorAllocationStrategy(NodeDirectory directory, Function<String, EntityInfo> entityLookup) {
         this.directory = directory;
@@ -82,8 +85,8 @@ public final class CoordinatorAllocationStrategy extends ShardCoordinator.Abstra
     }
 
     /**
-     * How badly this node suits: 0 for a witness, 1 for a server that the entity does not decide
-     * about, 2 for the second server of a pair, 3 for the first.
+     * Returns the cost of placing the entity in a region: 0 on a witness, 1 on an unrelated server,
+     * 2 on the VM's secondary server, and 3 on the first of the entity's servers.
      */
     private int cost(ActorRef region, EntityInfo entity) {
         var node = host(region).flatMap(directory::nodeAt).orElseGet(directory::selfNode);

@@ -8,17 +8,19 @@ import java.util.Optional;
 import java.util.function.LongSupplier;
 
 /**
- * What is left of a disarming, counted by this process since it heard of it, on its own clock that
- * never jumps. So it does not matter what the nodes' other clocks say, and whichever of them
- * decides next goes on counting. Thread-safe.
+ * Counts down the period for which an operator has disarmed the cluster (suspended automatic
+ * failover). Each node counts on its own monotonic clock, starting when it is notified of the
+ * period. Wall clocks therefore do not matter, and the countdown survives the failure of any one
+ * node. This class is thread-safe.
  */
 public final class DisarmCountdown {
     /**
-     * @param number of the disarming; 0: none was heard of
+     * The time left in a disarm period.
+     * @param number the sequence number of the period, or 0 if no countdown has started
      */
     record Remaining(long number, Duration duration) {}
 
-    /** A smaller difference misleads nobody who reads when the disarming ends. */
+    /** Clock differences up to this size are too small to matter in the displayed end time. */
     private static final Duration CLOCK_TOLERANCE = Duration.ofSeconds(2);
 
     private final InstantSource clock;
@@ -32,8 +34,9 @@ public final class DisarmCountdown {
     }
 
     /**
-     * @param clock this node's wall clock, for people
-     * @param nanoClock a clock that never jumps
+     * Creates a countdown.
+     * @param clock the wall clock, used only for display
+     * @param nanoClock a monotonic clock
      */
     DisarmCountdown(InstantSource clock, LongSupplier nanoClock) {
         this.clock = clock;
@@ -41,7 +44,8 @@ public final class DisarmCountdown {
     }
 
     /**
-     * Notes how much of this disarming is left now. If it is being counted already, that goes on.
+     * Starts counting down the given duration, unless this period or a later period is already
+     * being counted.
      */
     synchronized void start(long disarmNumber, Duration duration) {
         if (disarmNumber > currentDisarmNumber) {
@@ -57,8 +61,8 @@ public final class DisarmCountdown {
     }
 
     /**
-     * The disarming with its times as this node's clock reads them, in case the clock of the node
-     * that stored it differs. They stay the same each time, as long as no clock jumps.
+     * Converts the period to this node's clock, which may differ from the clock of the node that
+     * stored it. The result is stable unless a clock jumps.
      */
     synchronized DisarmPeriod toLocalClock(long disarmNumber, DisarmPeriod storedPeriod) {
         if (currentDisarmNumber != disarmNumber) {
@@ -74,7 +78,10 @@ public final class DisarmCountdown {
         return period;
     }
 
-    /** What is left of this disarming; empty: this process was not told when it began. */
+    /**
+     * Returns the time left in the given disarm period, or empty if this process is not counting it
+     * down.
+     */
     public Optional<Duration> remainingTime(long disarmNumber) {
         var remaining = remaining();
         return remaining.number() == disarmNumber ? Optional.of(remaining.duration()) : Optional.empty();

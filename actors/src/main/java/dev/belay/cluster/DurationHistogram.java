@@ -6,24 +6,26 @@ import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.IntStream;
 
-/** Counts how often something took how long. Any thread may add to it. */
+/** A thread-safe histogram of durations. */
 public final class DurationHistogram {
-    /** From a write to a good disk up to a lease, within which all that is counted has to be. */
+    /**
+     * The lowest bound is the latency of a fast disk write. The highest is the duration of a
+     * server's lease, which no measured operation should exceed.
+     */
     private static final List<Duration> BUCKET_BOUNDS =
             IntStream.of(1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 3000)
                     .mapToObj(Duration::ofMillis)
                     .toList();
 
-    /** For each bound those up to it, and above the one before; the last one has the rest. */
+    /** A non-cumulative count for each upper bound, followed by the overflow count. */
     private final AtomicLongArray counts = new AtomicLongArray(BUCKET_BOUNDS.size() + 1);
 
     private final LongAdder totalNanos = new LongAdder();
 
     /**
-     * What was counted so far.
-     *
-     * @param bounds of all counts but the last, which has the rest
-     * @param sum of all durations
+     * The state of the histogram at one point in time.
+     * @param bounds the upper bound of each bucket except the last, which is unbounded
+     * @param sum the sum of all durations
      */
     public record Snapshot(List<Duration> bounds, List<Long> counts, Duration sum) {
         public static final Snapshot EMPTY = new DurationHistogram().snapshot();

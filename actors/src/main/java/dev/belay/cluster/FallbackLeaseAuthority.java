@@ -18,19 +18,22 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Renews the lease of a node whose own journal does not answer: other voters ask theirs, over their
- * {@link LivenessPort}. That is needed when the node has just started, and its leashes run out while
- * its journal comes up; and when only the wire to the journal's leader is cut. Then both ways are
- * taken, and the first verdict counts. As long as this node's journal answers, only that is asked.
- * Every verdict is the quorum's, by a read begun after the request (safety.md 8).
+ * Renews a server's lease (its permission to run VMs) through the local journal. While the local
+ * journal is unresponsive, it also sends each request to the {@link LivenessPort} of the other
+ * voting nodes. The first verdict wins. Every verdict comes from the quorum, through a read that
+ * begins after the request (safety.md 8).
+ *
+ * <p>The fallback is needed in two cases. After a node restart, the lease would expire before the
+ * local journal is up. The local journal also stops responding when only the link to the Raft
+ * leader is broken.
  */
 public final class FallbackLeaseAuthority implements LeaseAuthority {
     private static final int CONNECT_TIMEOUT_MILLIS = 500;
     private static final int REPLY_TIMEOUT_MILLIS = 2500;
 
     /**
-     * After this long without an answer of the own journal, others are asked, too. It is longer
-     * than an election takes, and short enough for a lease.
+     * How long the local journal may be unresponsive before other voters are used too. The delay is
+     * longer than a Raft election but short enough to renew the lease in time.
      */
     private static final Duration FALLBACK_DELAY = Duration.ofSeconds(1);
 
@@ -40,20 +43,20 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
     private volatile @Nullable LeaseAuthority localAuthority;
 
     /**
-     * When the own journal counts as silent, unless it answers before; on this machine's clock that
-     * never jumps.
+     * The {@link System#nanoTime} at which the fallback begins unless the local journal responds
+     * first.
      */
     private volatile long fallbackAtNanos = System.nanoTime();
 
-    /**
-     * @param livenessPort that of the other nodes' lifelines
-     */
     public FallbackLeaseAuthority(NodeDirectory directory, int livenessPort) {
         this.directory = directory;
         this.livenessPort = livenessPort;
     }
 
-    /** Sets this node's own journal, which may have no quorum yet. */
+    /**
+     * Sets the authority that is backed by the local journal. That journal need not have a quorum
+     * yet.
+     */
     public void setLocalAuthority(LeaseAuthority authority) {
         localAuthority = authority;
     }
@@ -121,7 +124,9 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
         }
     }
 
-    /** The first verdict that comes. Fails only when all have failed. */
+    /**
+     * Returns a stage that completes with the first verdict, and fails only if all requests fail.
+     */
     private static CompletionStage<Verdict> firstSuccessful(List<CompletionStage<Verdict>> requests) {
         var result = new CompletableFuture<Verdict>();
         if (requests.isEmpty()) {

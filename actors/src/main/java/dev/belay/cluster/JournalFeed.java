@@ -4,31 +4,31 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The journal's global order: every event of every entity, by offset. It feeds read models, history
- * and event streams.
+ * Provides the events of all entities (event-sourced actors) in the journal's global order. It is
+ * the source for read models, history and event streams.
  */
 public interface JournalFeed {
     /**
-     * One stored event.
-     *
-     * @param offset its place in the global order, from 1, without gaps for the events of Belay's
-     *     entities
-     * @param persistenceId like {@code vm|web} or {@code server|alpha}
+     * A stored event.
+     * @param offset the position in the global order. The events of Belay's entities are numbered
+     * consecutively from 1
+     * @param persistenceId for example {@code vm|web} or {@code server|alpha}
      */
     record Entry(long offset, String persistenceId, long sequenceNr, Object event) {}
 
     /**
-     * Up to {@code maxEntries} entries with {@code offset >= from}, oldest first; empty at the end. May
-     * lag behind the newest write.
+     * Reads a limited number of entries with {@code offset >= from}, oldest first. The result is
+     * empty at the end of the journal, and may lag behind the latest write.
      */
     CompletionStage<List<Entry>> read(long from, int maxEntries);
 
-    /** The newest offset that this node knows; 0 when the journal is empty. */
+    /** Returns the newest offset on this node, or 0 if the journal is empty. */
     long newestOffset();
 
     /**
-     * Calls {@code listener} soon after new entries became readable here, on any thread. Run what
-     * this returns to stop that.
+     * Registers a listener that is called, on any thread, soon after new entries become readable on
+     * this node.
+     * @return an action that unregisters the listener
      */
     Runnable onAppend(Runnable listener);
 }

@@ -5,27 +5,31 @@ import dev.belay.model.ServerName;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Who answers for leases: the quorum, by a linearizable read begun after the request arrived
- * (safety.md 8).
+ * Grants leases. A lease is a server's short-lived permission to run VMs, and applies to one
+ * incarnation (generation number) of that server. Each verdict comes from the quorum, through a
+ * linearizable read that begins after the request arrives (safety.md 8).
  */
 public interface LeaseAuthority {
     enum Verdict {
         /**
-         * The incarnation is the newest and not fenced: the lease counts from the moment the
-         * request was sent.
+         * The incarnation is the server's latest and is not fenced. The lease runs from the time
+         * the request was sent.
          */
         GRANTED,
-        /** This incarnation is fenced, or a newer one was admitted: stop everything. */
+        /** The incarnation is fenced or superseded, so the server must stop all its VMs. */
         FENCED,
         /**
-         * This incarnation was missed, and whoever decides about it waits until its last lease is
-         * over. It gets no lease now, but perhaps again in a moment.
+         * The server is suspected of having failed, and the cluster is waiting for the last lease
+         * to expire. The renewal is denied for now, but a later request may succeed.
          */
         DOUBTED,
-        /** The journal never admitted this incarnation. */
+        /** The journal has no record that this incarnation was admitted to the cluster. */
         UNKNOWN
     }
 
-    /** Fails when no quorum answered in time; then nothing is granted. */
+    /**
+     * Requests a lease renewal. The stage fails, and no lease is granted, if no quorum responds in
+     * time.
+     */
     CompletionStage<Verdict> renew(ServerName server, Incarnation incarnation);
 }

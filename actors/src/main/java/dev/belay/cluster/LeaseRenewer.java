@@ -17,23 +17,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Renews this server's lease on a thread of its own, over the journal alone: it works before the
- * cluster is joined and when actors are busy. A grant counts from the moment its request was sent
- * (safety.md 8). Nothing survives the process; the leashes do.
+ * Renews this server's lease, which is its short-lived permission to run VMs. A lease belongs to
+ * one incarnation (generation number) of the server. Renewal runs on a dedicated thread and depends
+ * only on the journal, so it works before the node has joined the cluster and while actors are
+ * busy. The lease period starts when the request is sent (safety.md 8).
+ *
+ * <p>Each VM process has a watchdog that pauses or kills it when the lease expires. This class has
+ * no persistent state, but the watchdogs and their deadlines survive a restart of the node process.
  */
 public final class LeaseRenewer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseRenewer.class);
     private static final int MAX_IN_FLIGHT = 4;
 
-    /** A request without an answer by then no longer keeps the next one from being sent. */
+    /** After this time, an unanswered request no longer counts toward {@link #MAX_IN_FLIGHT}. */
     private static final Duration IN_FLIGHT_TIMEOUT = Duration.ofSeconds(1);
 
     private static final Duration SUSPECT_RETRY_DELAY = Duration.ofMillis(100);
     private static final long NANOS_PER_MILLI = 1_000_000;
 
     /**
-     * Hears of each grant: extends leashes and opens output until {@code deadline}, on
-     * CLOCK_BOOTTIME in nanoseconds.
+     * Extends the watchdog deadlines and permits guest network output until {@code deadline}
+     * (nanoseconds on CLOCK_BOOTTIME). It is called on each grant.
      */
     @FunctionalInterface
     public interface DeadlineExtender {
@@ -58,7 +62,7 @@ public final class LeaseRenewer implements AutoCloseable {
     private volatile Incarnation heldIncarnation = Incarnation.NONE;
     private volatile long validUntilNanos = Long.MIN_VALUE;
 
-    /** Requests that were sent before then are not heard, on CLOCK_BOOTTIME. */
+    /** Responses to requests that were sent before this CLOCK_BOOTTIME value are ignored. */
     private volatile long ignoreBeforeNanos = Long.MIN_VALUE;
 
     private volatile Consumer<Incarnation> fencedListener = _ -> {};
@@ -84,7 +88,9 @@ public final class LeaseRenewer implements AutoCloseable {
         timer.scheduleAtFixedRate(this::renew, 0, renewInterval.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    /** From now on the lease of this incarnation is renewed; NONE: no lease is. */
+    /**
+     * Starts renewing the lease of the given incarnation. {@link Incarnation#NONE} stops renewals.
+     */
     public synchronized void setIncarnation(Incarnation incarnation) {
         if (!heldIncarnation.equals(incarnation)) {
             validUntilNanos = Long.MIN_VALUE;
@@ -98,8 +104,9 @@ public final class LeaseRenewer implements AutoCloseable {
     }
 
     /**
-     * The clock stood still while time went on elsewhere: what was granted so far may be over, and
-     * is asked for anew.
+     * Discards all grants and requests a new lease. This is needed after the local clock has
+     * stopped for a while, for example because a hypervisor paused this server. The grants may have
+     * expired in the meantime.
      */
     public synchronized void invalidateGrants() {
         validUntilNanos = Long.MIN_VALUE;
@@ -111,7 +118,7 @@ public final class LeaseRenewer implements AutoCloseable {
         return bootClock.getAsLong() < validUntilNanos;
     }
 
-    /** How long the lease is still live; 0: it is not. */
+    /** Returns the remaining lease time, or 0 if there is no valid lease. */
     public long remainingMillis() {
         long deadline = validUntilNanos;
         return deadline == Long.MIN_VALUE
@@ -119,33 +126,32 @@ public final class LeaseRenewer implements AutoCloseable {
                 : Math.max(0, (deadline - bootClock.getAsLong()) / NANOS_PER_MILLI);
     }
 
-    /** From a request to its grant. */
     public DurationHistogram.Snapshot renewalLatency() {
         return renewalLatency.snapshot();
     }
 
-    /** The time on CLOCK_BOOTTIME, in nanoseconds. */
+    /** Returns the time on CLOCK_BOOTTIME. */
     public long nowNanos() {
         return bootClock.getAsLong();
     }
 
     /**
-     * Until when an answer holds whose request was sent at {@code sentNanos}: as long as a grant
-     * (safety.md 8).
+     * Returns the deadline that results from a successful request: one lease duration after the
+     * request was sent (safety.md 8).
      */
     public long deadlineFor(long sentNanos) {
         return sentNanos + leaseDuration.toNanos();
     }
 
     /**
-     * Called, on any thread, each time the quorum says that the held incarnation has no lease any
-     * more.
+     * Sets the listener that is called, on any thread, when the quorum permanently refuses the
+     * lease of the held incarnation.
      */
     public void setFencedListener(Consumer<Incarnation> listener) {
         fencedListener = listener;
     }
 
-    /** Returns right after the next grant, or when there is none within the limit. Blocks. */
+    /** Blocks until the next grant arrives or the timeout elapses. */
     public void awaitGrant(Duration timeout) {
         nextGrantWithin(timeout).join();
     }
@@ -158,8 +164,8 @@ public final class LeaseRenewer implements AutoCloseable {
     }
 
     /**
-     * Asks for the lease now. Ends with the next grant, which shows that this server hears the
-     * quorum, or with false when there is none within the limit.
+     * Requests the lease immediately. The stage completes with true on the next grant, which proves
+     * that this server reaches the quorum, or with false on timeout.
      */
     public CompletionStage<Boolean> renewNow(Duration timeout) {
         var grant = nextGrantWithin(timeout);
@@ -180,7 +186,7 @@ public final class LeaseRenewer implements AutoCloseable {
         long sentNanos = bootClock.getAsLong();
         try {
             var response = authority.renew(server, incarnation).toCompletableFuture();
-            // A grant counts from when its request was sent, however late the answer comes.
+            // The lease period starts at sentNanos, no matter how late the response arrives.
             var _ =
                     response.whenComplete(
                             (verdict, failure) -> onResponse(incarnation, sentNanos, verdict, failure));
@@ -238,7 +244,11 @@ public final class LeaseRenewer implements AutoCloseable {
         }
     }
 
-    /** Asks again in a moment: the doubt may be over then, and the lease has little time left. */
+    /**
+     * Retries before the next regular renewal. The cluster withholds the lease while it suspects
+     * that this server has failed. That suspicion may be lifted at any moment, and the current
+     * lease is about to expire.
+     */
     private void scheduleRetry() {
         if (!retryScheduled.compareAndSet(false, true)) {
             return;

@@ -28,29 +28,32 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node's small port that says: my process lives. It is open before the journal and the cluster
- * are, and on threads of its own, so that it answers while everything else is busy; its end is
- * noticed at once by whoever is connected. Through it a node that has just started has its lease
- * renewed by nodes whose journal is up already. And a node that was cut off hears through it soon
- * that the others have gone on without it: the cluster's own connections wait about as long as the
- * cut lasted before they try again.
+ * A small TCP server that shows other nodes that this node's process is alive. It starts before the
+ * journal and the Pekko cluster, and uses dedicated threads so that it replies even under load.
+ * Connected peers notice immediately when the process exits.
  *
- * <p>Each line is answered by one line, in ASCII:
+ * <p>A node that has just started uses the ports of other nodes to renew its lease (its permission to
+ * run VMs) until its own journal is up. After a partition, the port also notifies a node promptly that
+ * it was removed from the cluster. Pekko's connections are too slow for that, because their retry
+ * delay is about as long as the partition was.
+ *
+ * <p>Each request (left) and each reply (right) is one line of ASCII:
  *
  * <pre>
- *  belay/1 look                            belay/1 here NAME RUN INCARNATION LEASE_MS
- *  belay/1 removed UID                     (the same; UID: of the node as a member of the cluster)
- *  belay/1 renew ID SERVER INCARNATION     belay/1 lease ID GRANTED | DOUBTED | FENCED | UNKNOWN
- *  belay/1 time                            belay/1 time CLOCK_MS DISARMING LEFT_MS
- *  belay/1 endpoint                        belay/1 endpoint OPEN | GUARDED
- *  belay/1 leaving                         belay/1 leaving YES | NO
- *  belay/1 report                          belay/1 report FIELD … (see NodeReport)
- *  belay/1 remember VERSION                (the same; the cluster is about to get that version)
- *  belay/1 qemus                           belay/1 qemus USABLE,… RUNNING,…
- *  belay/1 qemu VM EPOCH                   belay/1 qemu BUILD
- *  belay/1 machine VM EPOCH                belay/1 machine TYPE
- *  (anything else, or no quorum)           belay/1 refused WHY
+ *  belay/1 look                          belay/1 here NAME RUN_ID INCARNATION LEASE_MS
+ *  belay/1 removed MEMBER_UID            (same reply as for "look")
+ *  belay/1 renew ID SERVER INCARNATION   belay/1 lease ID GRANTED | DOUBTED | FENCED | UNKNOWN
+ *  belay/1 time                          belay/1 time CLOCK_MS DISARM_NUMBER REMAINING_MS
+ *  belay/1 endpoint                      belay/1 endpoint OPEN | GUARDED (API requires a token)
+ *  belay/1 leaving                       belay/1 leaving YES | NO (machine is shutting down)
+ *  belay/1 report                        belay/1 report FIELD … (see NodeReport)
+ *  belay/1 remember NEXT_VERSION         (echoes the request once the version is saved)
+ *  belay/1 qemus                         belay/1 qemus USABLE_BUILD,… RUNNING_BUILD,…
+ *  belay/1 qemu VM EPOCH                 belay/1 qemu BUILD
+ *  belay/1 machine VM EPOCH              belay/1 machine TYPE
+ *  (anything else, or no quorum)         belay/1 refused REASON
  * </pre>
+ *
  */
 public final class LivenessPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LivenessPort.class);
@@ -71,22 +74,20 @@ public final class LivenessPort implements AutoCloseable {
                     + " refused expected 'look', 'removed UID', 'renew ID SERVER INCARNATION', 'time', 'endpoint', 'leaving', 'remember VERSION' or, of a server, 'qemus'";
 
     /**
-     * Where nodes listen for this, each on its cluster address.
-     *
-     * @param node the node's own process
-     * @param replicas the leashes of what it runs
+     * The liveness ports on each node's cluster address.
+     * @param node the port on which the node process listens
+     * @param replicas the port on which the watchdogs of the VM processes listen
      */
     public record Ports(int node, int replicas) {}
 
     /**
-     * What a node's process says of itself.
-     *
-     * @param runId tells one process of the node from the next
-     * @param leaseMillis how long its lease is still live; 0: it is not
+     * The reply to a status request ({@code look}).
+     * @param runId distinguishes successive processes of the same node
+     * @param leaseMillis the remaining lease time, or 0 if the node has no valid lease
      */
     public record StatusReply(ServerName name, String runId, Incarnation incarnation, long leaseMillis) {
         String toLine() {
-            // Joined without a formatter, which is slow: this is asked for several times a second.
+            // String.format is too slow for a reply that is sent several times per second.
             return PROTOCOL
                     + " here "
                     + name
@@ -98,7 +99,7 @@ public final class LivenessPort implements AutoCloseable {
                     + leaseMillis;
         }
 
-        /** Reads what {@link #toLine} wrote; null when the line is something else. */
+        /** Parses the output of {@link #toLine}, and returns null for any other input. */
         static @Nullable StatusReply parse(String line) {
             var tokens = line.split(" ");
             try {
@@ -116,7 +117,8 @@ public final class LivenessPort implements AutoCloseable {
     }
 
     /**
-     * @param clockMillis since 1970
+     * The reply to a {@code time} request.
+     * @param clockMillis the wall clock in milliseconds since 1970
      */
     record TimeReply(long clockMillis, DisarmCountdown.Remaining disarmRemaining) {
         String toLine() {
@@ -124,7 +126,7 @@ public final class LivenessPort implements AutoCloseable {
                     .formatted(TIME_REQUEST, clockMillis, disarmRemaining.number(), disarmRemaining.duration().toMillis());
         }
 
-        /** Reads what {@link #toLine} wrote; empty when the line is something else. */
+        /** Parses the output of {@link #toLine}, and returns empty for any other input. */
         static Optional<TimeReply> parse(String line) {
             var tokens = line.split(" ");
             try {
@@ -154,7 +156,7 @@ public final class LivenessPort implements AutoCloseable {
         register(PROTOCOL + " look", _ -> statusSupplier.get().toLine());
         register(PROTOCOL + " renew ", line -> onRenewRequest(line.split(" ")));
         register(TIME_REQUEST, _ -> new TimeReply(System.currentTimeMillis(), disarmCountdown.remaining()).toLine());
-        // Defaults, which the node replaces later.
+        // The node replaces these default handlers later.
         register(SHUTDOWN_STATUS_REQUEST, _ -> SHUTDOWN_STATUS_REQUEST + " NO");
         register(NodeReport.REQUEST, _ -> NodeReport.REQUEST + " UNKNOWN");
         setApiOpenToAll(false);
@@ -172,7 +174,8 @@ public final class LivenessPort implements AutoCloseable {
     }
 
     /**
-     * @throws IOException the address is not ours, or the port is taken
+     * Binds the port and starts serving requests.
+     * @throws IOException if the address is not local or the port is in use
      */
     public static LivenessPort open(
             String address, int port, Supplier<StatusReply> statusSupplier, DisarmCountdown disarmCountdown)
@@ -192,45 +195,43 @@ public final class LivenessPort implements AutoCloseable {
     }
 
     /**
-     * From now on this node renews leases for others, each by a read that begins after its request.
+     * Enables lease renewals on behalf of other nodes. Each renewal uses a quorum read that begins
+     * after the request arrives.
      */
     public void setLeaseAuthority(LeaseAuthority authority) {
         leaseAuthority = authority;
     }
 
     /**
-     * @param listener told, again and again, the UID of a member that other nodes have removed from
-     *     the cluster
+     * Sets the listener that is called when a peer reports that this node was removed from the
+     * cluster. The listener receives the removed Pekko member's UID, possibly more than once.
      */
     public void setRemovalListener(LongConsumer listener) {
         register(PROTOCOL + " removed ", line -> onRemovalNotice(line.split(" "), listener));
     }
 
-    /**
-     * @param open whether this node's API answers anybody who reaches it
-     */
+    /** Sets whether this node reports that its API accepts unauthenticated requests. */
     public void setApiOpenToAll(boolean open) {
         register(API_ACCESS_REQUEST, _ -> open ? API_OPEN_REPLY : API_PROTECTED_REPLY);
     }
 
     /**
-     * @param listener notes on the disk that the cluster is about to get a version. Another node
-     *     asks for that, and waits until it returns
+     * Sets the listener that records an upcoming cluster version on disk. The requesting node waits
+     * until the listener returns.
      */
     public void setVersionUpgradeListener(IntConsumer listener) {
-        // Versions that this build does not know have no handler, and are refused.
+        // Versions that this build does not support have no handler and are refused.
         for (int i = ClusterVersion.FIRST + 1; i <= ClusterVersion.NEWEST; i++) {
             int version = i;
             register(VersionAnnouncement.formatRequest(i), line -> onVersionAnnouncement(line, version, listener));
         }
     }
 
-    /** From now on other nodes hear in which QEMUs this server's VMs run. */
+    /** Enables queries about the QEMU builds that this server uses. */
     public void setQemuBuilds(QemuBuilds builds) {
         PeerQemuBuildsPoller.registerHandlers(this, builds);
     }
 
-    /** From now on this node says that its machine is being shut down. */
     public void markShuttingDown() {
         register(SHUTDOWN_STATUS_REQUEST, _ -> SHUTTING_DOWN_REPLY);
     }
@@ -244,8 +245,8 @@ public final class LivenessPort implements AutoCloseable {
     }
 
     /**
-     * Starts a platform thread: virtual ones share few carriers with everything else, and this must
-     * answer.
+     * Starts a platform thread. Virtual threads share a few carriers with all other work and could
+     * be starved.
      */
     static void startThread(String name, Runnable task) {
         Thread.ofPlatform().name(name).daemon().priority(Thread.MAX_PRIORITY).start(task);
@@ -345,7 +346,10 @@ public final class LivenessPort implements AutoCloseable {
                 new InputStreamReader(connection.getInputStream(), ASCII), MAX_LINE_LENGTH);
     }
 
-    /** Null at the end; a line that is too long is an error, so that nobody fills our memory. */
+    /**
+     * Reads a line, or returns null at the end of the stream. An overlong line is rejected to bound
+     * memory use.
+     */
     static @Nullable String readLine(BufferedReader in) throws IOException {
         return readLine(in, MAX_LINE_LENGTH);
     }

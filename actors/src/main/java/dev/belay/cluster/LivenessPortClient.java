@@ -13,8 +13,8 @@ final class LivenessPortClient {
     private LivenessPortClient() {}
 
     /**
-     * Asks one question, and returns the line that the other node answers, or "null" if it hangs
-     * up.
+     * Sends a request and returns the reply line, or the string "null" if the peer closes the
+     * connection.
      */
     static String query(NodeDirectory.Node peer, int port, String request) throws IOException {
         try (var connection = new Socket()) {

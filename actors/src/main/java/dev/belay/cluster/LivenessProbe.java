@@ -16,9 +16,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a connection open to one server's liveness port and reports every probe: immediately when
- * the connection breaks, otherwise a few times per second. While the node process refuses
- * connections, it also probes the port of the VM watchdogs.
+ * Keeps a connection open to one server's {@link LivenessPort} and probes it a few times per
+ * second. The listener receives every result, and is notified immediately when the connection
+ * breaks. While the node process refuses connections, this class also probes the port of the
+ * watchdogs, which supervise the server's VM processes and outlive the node process.
  */
 final class LivenessProbe {
     private static final Logger LOG = LoggerFactory.getLogger(LivenessProbe.class);
@@ -27,9 +28,10 @@ final class LivenessProbe {
     private static final int REPLY_TIMEOUT_MILLIS = 400;
     private static final int CONNECT_TIMEOUT_MILLIS = 250;
 
-    /** Receives each probe result on the watch thread. */
+    /** Receives each probe result on the probe thread. */
     interface Listener {
         /**
+         * Handles a probe result.
          * @param status the status that the node process reported, if it responded
          */
         void onResult(ConnectResult nodeResult, ConnectResult watchdogResult, Optional<LivenessPort.StatusReply> status);
@@ -45,7 +47,7 @@ final class LivenessProbe {
     private final Listener listener;
     private volatile boolean stopped;
 
-    /** The last unexpected reply, kept so it is logged once. Only the watch thread uses this. */
+    /** Kept so that an unexpected reply is logged only once. Accessed only by the probe thread. */
     private String lastUnexpectedReply = "";
 
     private LivenessProbe(
@@ -60,8 +62,9 @@ final class LivenessProbe {
     }
 
     /**
-     * @param removedUid the server's member UID, if the cluster has removed it
-     * @return a callback that stops the watch
+     * Starts probing the server.
+     * @param removedUid supplies the server's member UID if the cluster has removed it
+     * @return a callback that stops the probe
      */
     static Runnable start(
             NodeDirectory.Node server,
@@ -126,7 +129,10 @@ final class LivenessProbe {
         return Optional.of(status);
     }
 
-    /** Waits until the next probe is due or the connection breaks. */
+    /**
+     * Waits until the next probe is due or the connection closes, and returns whether the
+     * connection is still open.
+     */
     private static boolean awaitNextProbe(Socket connection, BufferedReader in) throws IOException {
         connection.setSoTimeout(PROBE_INTERVAL_MILLIS);
         try {

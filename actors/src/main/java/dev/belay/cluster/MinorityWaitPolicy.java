@@ -5,16 +5,18 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How long the nodes on a side of a partition without a majority wait, because VMs are there. While
- * the journal has no quorum for them they wait for ever: they decide nothing, and there is nothing
- * to join. Once it has one, those who were cut off or booted anew come back to them. If this side
- * is still no majority some time after that, somebody stays away, and keeps those who came back
- * from joining. So this side goes as any other would, and joins anew.
+ * Decides when the minority side of a partition downs itself. A side that hosts VMs waits first.
+ *
+ * <p>While the journal (the Raft log) has no quorum, the side waits indefinitely, because it can
+ * make no decisions and has no cluster to join. Once the journal regains quorum, the disconnected
+ * or rebooted nodes should rejoin the Pekko cluster. If the side is still a minority after a
+ * timeout, an unreachable member is preventing those nodes from joining. The side then downs itself
+ * and rejoins.
  */
 final class MinorityWaitPolicy {
     /**
-     * After such a pause between two questions an earlier partition is over: nobody asks while all
-     * nodes are heard.
+     * Checks happen only while nodes are unreachable. A gap longer than this duration therefore
+     * means that the previous partition has healed.
      */
     private static final Duration RESET_AFTER = Duration.ofSeconds(2);
 
@@ -22,10 +24,10 @@ final class MinorityWaitPolicy {
     private @Nullable Duration quorumSince;
 
     /**
-     * @param hasMajority whether this side has one
-     * @param hasVms whether VMs are there
-     * @param hasQuorum whether the journal has a quorum for this node
-     * @param now on a clock that never jumps
+     * Returns whether this side should keep waiting.
+     * @param hasMajority whether this side has a majority of the voters in the Pekko cluster
+     * @param hasQuorum whether this node's journal has a quorum
+     * @param now the time on a monotonic clock
      */
     boolean shouldWait(boolean hasMajority, boolean hasVms, boolean hasQuorum, Duration now) {
         if (hasMajority || !hasQuorum || isNewPartition(now)) {

@@ -6,9 +6,9 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Detects servers that respond but cannot get a lease even though the cluster has quorum. Their VMs
- * would stay paused indefinitely, so after a timeout they are treated as failed, like unresponsive
- * servers.
+ * Detects servers that respond but cannot get a lease (the permission to run VMs) even though the
+ * cluster has quorum. Their VMs would stay paused indefinitely, so these servers are treated as
+ * failed after a timeout.
  */
 final class MissingLeaseDetector {
     private final Duration timeout;
@@ -19,6 +19,7 @@ final class MissingLeaseDetector {
     }
 
     /**
+     * Records a server's lease status.
      * @param leaseMissing whether the server is responding and eligible for a lease, but has none
      * @param now the observer's monotonic time
      */

@@ -6,9 +6,9 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * The nodes of the cluster, and which of them this is. Every node's configuration names the same
- * ones for ever, or the journal has a list that {@link #update changes} while all who use this go
- * on: they ask anew each time.
+ * Lists the nodes of the cluster and identifies the local node. The list comes from either static
+ * configuration or the journal. In the latter case it can {@link #update change} at any time, so
+ * callers must not cache it.
  */
 public final class NodeDirectory {
     public enum Role {
@@ -17,8 +17,9 @@ public final class NodeDirectory {
     }
 
     /**
-     * @param address on the cluster network
-     * @param api URL of the admin endpoint, for people
+     * A cluster node.
+     * @param address the address on the cluster network
+     * @param api the URL of the admin endpoint, for display
      */
     public record Node(
             ServerName name, Role role, String address, int port, boolean voter, String api) {}
@@ -47,7 +48,7 @@ public final class NodeDirectory {
         return List.copyOf(nodes);
     }
 
-    /** Nodes joined or left. */
+    /** Replaces the list after nodes have joined or left. */
     public void update(List<Node> newNodes) {
         nodes = validate(self, newNodes);
     }
@@ -76,7 +77,7 @@ public final class NodeDirectory {
         return nodes.stream().filter(node -> node.role() == Role.SERVER).toList();
     }
 
-    /** The nodes that shall vote and do not answer. This node itself does. */
+    /** Returns the voting nodes that are unreachable. The local node always counts as reachable. */
     public List<ServerName> missingVoters(Predicate<ServerName> isReachable) {
         return nodes.stream()
                 .filter(Node::voter)

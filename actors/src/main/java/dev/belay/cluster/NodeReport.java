@@ -11,11 +11,11 @@ import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 
 /**
- * What only a node itself knows. Others fetch it over its {@link LivenessPort}; no failover depends on
- * it.
- *
- * @param console the URL at which other machines reach its console; may be empty
- * @param hasUndeliveredAlerts whether another node has to repeat alerts if this one dies
+ * Node-local status that other nodes fetch through the {@link LivenessPort}. Failover does not
+ * depend on it.
+ * @param console the external URL of the node's web console; may be empty
+ * @param hasUndeliveredAlerts whether alerts are still queued on this node. If this node fails,
+ * another node has to send them
  */
 public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Concern> problems) {
 
@@ -44,7 +44,8 @@ public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Conc
     }
 
     /**
-     * Reads what {@link #toLine} wrote. Anything else, such as a 0.2.0 node's refusal, is no report.
+     * Parses the output of {@link #toLine}. Returns empty for any other input, such as the error
+     * reply from release 0.2.0, which does not support reports.
      */
     static Optional<NodeReport> parse(String line) {
         try {

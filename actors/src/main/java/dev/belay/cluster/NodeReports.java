@@ -6,9 +6,9 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** The latest {@link NodeReport} of each node. */
+/** Polls and caches the latest {@link NodeReport} of each node. */
 public final class NodeReports extends PeerPoller<NodeReports.ReceivedReport> {
-    /** A report outlasts its node long enough for another to take over its alerts. */
+    /** A failed node's report is kept long enough for another node to take over its alerts. */
     private static final Duration RETENTION = Duration.ofMinutes(2);
 
     record ReceivedReport(NodeReport report, TimeMark receivedAt) {}
@@ -20,7 +20,10 @@ public final class NodeReports extends PeerPoller<NodeReports.ReceivedReport> {
         this.localReport = localReport;
     }
 
-    /** Returns nothing if the node has not reported lately: its problems are then unknown. */
+    /**
+     * Returns the node's latest report, or empty if it has not reported recently and its problems
+     * are therefore unknown.
+     */
     public Optional<NodeReport> reportOf(ServerName node) {
         return node.equals(directory.self())
                 ? Optional.of(localReport.get())

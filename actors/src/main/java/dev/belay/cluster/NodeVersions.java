@@ -12,14 +12,19 @@ import org.apache.pekko.cluster.Member;
 import org.apache.pekko.cluster.MemberStatus;
 import org.apache.pekko.cluster.typed.Cluster;
 
-/** Which builds the nodes run, and what the cluster version therefore allows. */
+/**
+ * Reports which build each node runs, and whether the current {@link ClusterVersion} allows a
+ * feature.
+ */
 public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSupplier version) {
-    /** Returns the cluster version. */
     public int clusterVersion() {
         return version.getAsInt();
     }
 
-    /** Why the cluster cannot do yet what needs this version; empty: it can. */
+    /**
+     * Returns the reason why features of the given cluster version are not available yet, or empty
+     * if they are.
+     */
     public Optional<String> refusalReason(int requiredVersion) {
         int version = clusterVersion();
         if (requiredVersion <= version) {
@@ -34,7 +39,7 @@ public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSu
                         : describeBlockingNodes(blockingNodes, builds));
     }
 
-    /** Names the nodes that keep the cluster from its next version. */
+    /** Returns a message for the user about the nodes that block the next cluster version. */
     public static String describeBlockingNodes(List<ServerName> blockingNodes, Map<ServerName, BuildVersion> builds) {
         return blockingNodes.stream()
                 .map(node -> {
@@ -58,7 +63,7 @@ public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSu
         return directory.nodes().stream().map(NodeDirectory.Node::name).toList();
     }
 
-    /** Those of the nodes that are up and answer. */
+    /** Returns the builds of the nodes that are up and reachable. */
     public Map<ServerName, BuildVersion> builds() {
         var clusterState = Cluster.get(system).state();
         var builds = new HashMap<ServerName, BuildVersion>();

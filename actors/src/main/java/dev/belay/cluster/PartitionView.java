@@ -9,15 +9,16 @@ import org.apache.pekko.cluster.UniqueAddress;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * Who is heard on this side of a partition, whoever else misses it. When only the wire between two
- * nodes is cut, each is missed by the other and heard by the rest. Pekko then downs both, whose
- * processes end, although there is nobody to be replaced: each has the quorum, renews its leases
- * and answers. So nobody is downed whom somebody on this side hears, if this side has most of the
- * voters (safety.md 17). The two are as if they were far apart until the wire is mended; whatever
- * depends on them goes through the others and the journal.
+ * Determines which nodes are reachable from at least one node on the local side of a partition.
  *
- * <p>This only works if every node monitors every other one, as {@code monitored-by-nr-of-members}
- * is set.
+ * <p>If only the link between two nodes is broken, Pekko's default is to down both nodes, which
+ * terminates their processes. That is unnecessary, because each still reaches the quorum and may
+ * keep running its VMs. Belay therefore keeps every node that the local side reaches, provided that
+ * this side has a majority of the voters (safety.md 17). Until the link is repaired, the two nodes
+ * interact only through other nodes and the journal.
+ *
+ * <p>This works only if every node monitors all others. The {@code monitored-by-nr-of-members}
+ * setting ensures that.
  */
 final class PartitionView {
     private final UniqueAddress self;
@@ -25,7 +26,7 @@ final class PartitionView {
     private final boolean isMajority;
     private final Set<UniqueAddress> localSide;
 
-    /** Each node that is missed, with those that miss it. */
+    /** For each unreachable node, the nodes that cannot reach it. */
     private final Map<UniqueAddress, Set<UniqueAddress>> observersByUnreachable = new HashMap<>();
 
     PartitionView(
@@ -42,21 +43,21 @@ final class PartitionView {
         isMajority = 2 * voters.stream().filter(this::isOnLocalSide).count() > voters.size();
     }
 
-    /** Whether most of the voters are on this side. */
+    /** Returns whether the local side has a majority of the voters. */
     boolean isMajority() {
         return isMajority;
     }
 
-    /** This side: whom this node hears, and itself. */
+    /** Returns this node and the members that it reaches. */
     Set<UniqueAddress> localSide() {
         return localSide;
     }
 
     /**
-     * Whether this node stays a member although somebody misses it.
-     *
-     * @param isDowningOtherNode whether another node has to go. All others must agree to its removal, and
-     *     two that miss each other never do: so one end of each cut wire has to go with it
+     * Returns whether a node should remain a member even though some nodes cannot reach it.
+     * @param isDowningOtherNode whether another node is being downed. Its removal needs the
+     * agreement of all remaining members. A broken link prevents that agreement, so one end of each
+     * broken link must be downed too
      */
     boolean shouldKeep(UniqueAddress node, boolean isDowningOtherNode) {
         return isReachedByMajoritySide(node) && !(isDowningOtherNode && hasHigherAddressOnBrokenLink(node));

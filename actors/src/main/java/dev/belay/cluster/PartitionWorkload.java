@@ -11,9 +11,11 @@ import org.apache.pekko.actor.Address;
 import org.apache.pekko.actor.setup.Setup;
 
 /**
- * VMs on the servers of one side of a partition. Where that side has no majority Pekko would end
- * its nodes; but a node's process takes as long to start anew as a lease lasts, and halves in
- * lockstep live by each other's word without a quorum (safety.md 14), which the processes give.
+ * Lets the split brain resolver check whether one side of a partition hosts VMs. By default Pekko
+ * terminates the node processes on a minority side, which would disrupt those VMs in two ways. A
+ * server's lease (its permission to run VMs) would expire during the restart of its node process.
+ * Also, a VM that runs on two servers in lockstep can continue without quorum only while both node
+ * processes are alive (safety.md 14).
  */
 public final class PartitionWorkload extends Setup {
     private final NodeDirectory directory;
@@ -21,7 +23,8 @@ public final class PartitionWorkload extends Setup {
     private final BooleanSupplier hasQuorum;
 
     /**
-     * @param hasQuorum whether the journal has one for this node
+     * Creates the setup object.
+     * @param hasQuorum reports whether this node's journal has a quorum
      */
     public PartitionWorkload(NodeDirectory directory, ClusterModel model, BooleanSupplier hasQuorum) {
         this.directory = directory;
@@ -33,9 +36,6 @@ public final class PartitionWorkload extends Setup {
         return hasQuorum.getAsBoolean();
     }
 
-    /**
-     * @param side the members of one side
-     */
     boolean hasVmsOn(Set<Address> side) {
         var servers =
                 side.stream()

@@ -7,29 +7,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What the other nodes say of time, asked every few seconds over their {@link LivenessPort}: how far
- * their clocks are from this node's, for people; and what is left of a disarming that began before
- * this process did.
+ * Reports clock skew by polling the {@link LivenessPort} of the other nodes. The replies also
+ * initialize the {@link DisarmCountdown} if an operator disarmed the cluster (suspended automatic
+ * failover) before this process started.
  */
 public final class PeerClockMonitor extends PeerPoller<Duration> {
     private static final Logger LOG = LoggerFactory.getLogger(PeerClockMonitor.class);
 
-    /** A smaller difference misleads nobody who reads a report. */
     private static final Duration SKEW_TOLERANCE = Duration.ofSeconds(2);
 
     private final DisarmCountdown disarmCountdown;
 
-    /**
-     * @param livenessPort that of the other nodes' lifelines
-     */
     public PeerClockMonitor(NodeDirectory directory, int livenessPort, DisarmCountdown disarmCountdown) {
         super(directory, livenessPort, LivenessPort.TIME_REQUEST, EvictionPolicy.IF_UNREACHABLE);
         this.disarmCountdown = disarmCountdown;
     }
 
     /**
-     * How far this node's clock is ahead of ours; negative: behind. Empty: hardly at all, or the
-     * node does not answer.
+     * Returns how far the given node's clock is ahead of the local clock (negative if behind), or
+     * empty if the skew is negligible or the node is unreachable.
      */
     public Optional<Duration> clockSkew(ServerName node) {
         return cached(node).filter(skew -> skew.abs().compareTo(SKEW_TOLERANCE) >= 0);

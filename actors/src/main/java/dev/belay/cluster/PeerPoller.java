@@ -13,7 +13,7 @@ import java.util.concurrent.ConcurrentHashMap;
 public abstract class PeerPoller<T> {
     private static final Duration INTERVAL = Duration.ofSeconds(5);
 
-    /** When a failed poll removes the peer's cached value. */
+    /** Determines which poll failures remove the peer's cached value. */
     enum EvictionPolicy {
         NEVER,
         IF_UNREACHABLE,
@@ -33,7 +33,10 @@ public abstract class PeerPoller<T> {
         this.evictionPolicy = evictionPolicy;
     }
 
-    /** Returns the value to cache, or empty for an invalid reply such as an old node's refusal. */
+    /**
+     * Returns the value to cache, or empty if the reply is invalid, for example because the peer
+     * does not support the request.
+     */
     abstract Optional<T> onReply(ServerName peer, String reply, Duration roundTrip);
 
     /** Returns the polling task, which the caller starts. */
@@ -64,7 +67,8 @@ public abstract class PeerPoller<T> {
                 cache.remove(peer.name());
             }
         } catch (IOException _) {
-            // Not reported: detecting failed nodes is the job of Membership.
+            // The error is not logged, because ServerFailureDetector is responsible for detecting
+            // failed nodes.
             if (evictionPolicy != EvictionPolicy.NEVER) {
                 cache.remove(peer.name());
             }

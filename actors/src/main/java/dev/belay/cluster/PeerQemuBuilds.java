@@ -3,9 +3,9 @@ package dev.belay.cluster;
 import dev.belay.model.RunRight;
 import java.util.Optional;
 
-/** What the other servers say of their {@link QemuBuilds}. */
+/** The {@link QemuBuilds} that the other servers last reported. */
 public interface PeerQemuBuilds {
-    /** There is no other server. */
+    /** The implementation for a server without peers. */
     PeerQemuBuilds NONE =
             new PeerQemuBuilds() {
                 @Override
@@ -24,19 +24,29 @@ public interface PeerQemuBuilds {
                 }
             };
 
-    /** Whether a VM may start in this build on each of them, as far as they have said. Quick. */
+    /**
+     * Returns whether all peers can start VMs with this build, ignoring peers that have never
+     * reported. This method does not block.
+     */
     boolean isUsableOnAll(String build);
 
-    /** Whether a VM runs in this build on any of them, as far as they have said. Quick. */
+    /**
+     * Returns whether any peer has reported a VM running with this build. This method does not
+     * block.
+     */
     boolean isRunningOnAny(String build);
 
     /**
-     * The build in which a replica runs on its server, which is asked now; empty: it does not
-     * answer, or is too old to know. Blocks for a second at most.
+     * Returns the QEMU build of a replica (a VM's process on one server). This method queries that
+     * server and blocks for up to a second. The result is empty if the server does not reply or
+     * does not support the query.
      */
     Optional<String> buildOf(RunRight replica);
 
-    /** Like {@link #buildOf}, for the versioned machine type. Requires cluster version 4. */
+    /**
+     * Queries a replica's versioned machine type in the same way as {@link #buildOf}. This requires
+     * cluster version 4.
+     */
     default Optional<String> machineType(RunRight replica) {
         return Optional.empty();
     }

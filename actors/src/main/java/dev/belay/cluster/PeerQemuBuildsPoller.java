@@ -12,8 +12,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Which builds of QEMU the other servers have, as each says of itself over its {@link LivenessPort}.
- * What a server said last holds while it does not answer: it comes back with what it had.
+ * Polls the other servers for their QEMU builds through the {@link LivenessPort}, and implements
+ * the serving side of those requests. An unreachable server's last report stays valid, because the
+ * server is expected to return with the same builds.
  */
 public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.Inventory> implements PeerQemuBuilds {
     private static final String BUILDS_REQUEST = LivenessPort.PROTOCOL + " qemus";
@@ -21,14 +22,11 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
     private static final String MACHINE_TYPE_PREFIX = LivenessPort.PROTOCOL + " machine ";
     private static final String EMPTY_TOKEN = "-";
 
-    /** More would not fit into one line. */
+    /** More builds would not fit into one reply line. */
     private static final int MAX_BUILDS_PER_LIST = 4;
 
     record Inventory(List<String> usable, List<String> running) {}
 
-    /**
-     * @param livenessPort that of the other nodes' lifelines
-     */
     public PeerQemuBuildsPoller(NodeDirectory directory, int livenessPort) {
         super(directory, livenessPort, BUILDS_REQUEST, EvictionPolicy.NEVER);
     }
@@ -43,7 +41,7 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
         return currentInventories().anyMatch(inventory -> inventory.running().contains(build));
     }
 
-    /** Those that are still in the cluster. */
+    /** Returns the inventories of the servers that are still in the cluster. */
     private Stream<Inventory> currentInventories() {
         return directory.servers().stream().flatMap(node -> cached(node.name()).stream());
     }

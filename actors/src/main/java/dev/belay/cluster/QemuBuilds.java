@@ -7,11 +7,12 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The builds of QEMU on one server. Belay's packages keep several side by side, each under a name
- * that no other build has, so that each VM stays with its own. Quick; any thread.
+ * The QEMU builds installed on a server. Belay's packages keep several builds side by side under
+ * unique names, so that each running VM can stay on its build. All methods are thread-safe and
+ * return quickly.
  */
 public interface QemuBuilds {
-    /** The server's QEMU has no name. */
+    /** The implementation for a server that does not use Belay's packaged QEMU builds. */
     QemuBuilds NONE =
             new QemuBuilds() {
                 @Override
@@ -35,19 +36,31 @@ public interface QemuBuilds {
                 }
             };
 
-    /** Those in which a VM may start, the newest first; empty: the server's QEMU has no name. */
+    /**
+     * Returns the builds with which a VM may start, newest first. The list is empty if the server
+     * does not use the packaged builds.
+     */
     List<String> usableBuilds();
 
-    /** Those in which VMs run here. */
+    /** Returns the builds in use by VMs on this server. */
     Set<String> runningBuilds();
 
-    /** Whether a VM runs in it, here or on another server that may want its second copy here. */
+    /**
+     * Returns whether a VM uses the build. VMs on other servers count too, because they may need a
+     * second QEMU process on this server.
+     */
     boolean isNeeded(String build);
 
-    /** That of a VM; empty: it does not run here, or in a QEMU without a name. */
+    /**
+     * Returns a VM's build, or empty if the VM is not running on this server with a packaged build.
+     * @param epoch identifies the instance of the VM
+     */
     Optional<String> buildOf(VmName vm, Epoch epoch);
 
-    /** Returns a VM's versioned machine type, or empty if Belay's QEMU does not run it here. */
+    /**
+     * Returns a VM's versioned QEMU machine type, or empty if the VM has no QEMU process that Belay
+     * launched on this server.
+     */
     default Optional<String> machineType(VmName vm, Epoch epoch) {
         return Optional.empty();
     }

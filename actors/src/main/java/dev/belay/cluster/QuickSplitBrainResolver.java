@@ -24,11 +24,13 @@ import scala.concurrent.duration.FiniteDuration;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * Pekko's own keep-majority strategy (safety.md 17), looked at every 100 ms: the stock provider's
- * fixed tick of a second would more than double the time until a lost node is downed. Nobody is
- * downed whom somebody on the side of the majority hears: see {@link PartitionView}. A side without a
- * majority waits while VMs are on it: see {@link PartitionWorkload}, {@link MinorityWaitPolicy}. Nothing is decided
- * while a server that is missed is about to be heard again: see {@link ReconnectingServers}.
+ * Runs Pekko's keep-majority strategy (safety.md 17) every 100 ms. The stock provider's fixed
+ * one-second tick would more than double the time needed to down a failed node.
+ *
+ * <p>There are three exceptions to the strategy. A node that the majority side still reaches is not
+ * downed ({@link PartitionView}). A minority side that hosts VMs waits instead of downing itself
+ * ({@link PartitionWorkload}, {@link MinorityWaitPolicy}). Decisions are postponed while an
+ * unreachable server is reconnecting ({@link ReconnectingServers}).
  */
 public final class QuickSplitBrainResolver extends DowningProvider {
     private final ActorSystem system;
@@ -60,8 +62,9 @@ public final class QuickSplitBrainResolver extends DowningProvider {
     }
 
     /**
-     * Hears from other nodes, over this node's lifeline, that they have removed a member. If it is
-     * this node, it leaves as it does when the cluster's own connections bring that news.
+     * Handles a notification, received on the liveness port, that other nodes have removed a
+     * member. If the member is this node, it leaves the cluster as if Pekko remoting had reported a
+     * quarantine.
      */
     public static void onRemoved(ActorSystem system, long uid) {
         var self = Cluster.get(system).selfUniqueAddress();
@@ -123,9 +126,9 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         }
 
         /**
-         * Logs nothing when nobody is left to be downed, as this is called again and again. The
-         * news that the others have quarantined this node comes with every message from them; only
-         * the first counts.
+         * Applies a decision. Pekko calls this method repeatedly, so the method logs nothing when
+         * there is no node to down. If this node is quarantined, Pekko reports that for every
+         * incoming message, and only the first report is acted on.
          */
         @Override
         public Set<UniqueAddress> actOnDecision(DowningStrategy.Decision decision) {
@@ -190,8 +193,9 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         }
 
         /**
-         * Whether this side waits although it has no majority. A node that others have taken out
-         * never does: it hears that from them when they are connected again.
+         * Returns whether this side lacks a majority but should wait instead of downing itself. A
+         * node stops waiting once it reconnects and is notified that the other nodes have removed
+         * it.
          */
         private boolean shouldWaitInMinority(DowningStrategy.Decision decision) {
             if (decision == DowningStrategy.DownSelfQuarantinedByRemote$.MODULE$) {
@@ -216,8 +220,8 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         }
 
         /**
-         * Lists the nodes that this decision downs, which may be none. There is no list when Pekko
-         * finds no answer: Pekko's own handling of that then applies.
+         * Returns the nodes to down under the given decision. An empty Optional means that Pekko
+         * cannot compute the set, in which case Pekko's default handling applies.
          */
         private Optional<java.util.Set<UniqueAddress>> nodesToDown(
                 DowningStrategy.Decision decision) {
@@ -229,8 +233,8 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         }
 
         /**
-         * Whether this node stays because somebody here hears it, see {@link PartitionView}. If its
-         * whole side has to go, it goes.
+         * Returns whether the given node is kept because this side still reaches it (see {@link
+         * PartitionView}). No node is kept if the decision downs this whole side.
          */
         private boolean shouldKeep(UniqueAddress node, DowningStrategy.Decision decision) {
             if (!decision.isIndirectlyConnected()
@@ -247,8 +251,8 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         }
 
         /**
-         * Whether any member is downed, whoever did that: a process that starts anew has its
-         * earlier one downed, say.
+         * Returns whether any member has the status Down, for example because its node restarted
+         * and is joining as a new member.
          */
         private boolean hasDownedMember() {
             return CollectionConverters.asJava(strategy().allMembersInDC()).stream()

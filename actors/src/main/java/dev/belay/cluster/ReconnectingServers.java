@@ -8,20 +8,21 @@ import java.util.Optional;
 import org.apache.pekko.actor.setup.Setup;
 
 /**
- * Servers that were silent, and whose process has just answered on its lifeline again. Their
- * heartbeats come later than that, as TCP doubles its wait with each packet that was lost. If such
- * a server were downed meanwhile, its process would start anew and its VMs would stand, although
- * the cut is over.
+ * Tracks servers that were unreachable and have just responded on their liveness port again. Their
+ * Pekko heartbeats resume later, because TCP doubles its retransmission delay after each lost
+ * packet. Downing such a server in the meantime would restart its node process and pause its VMs
+ * although the partition has healed.
  */
 public final class ReconnectingServers extends Setup {
-    /** TCP repeats a lost packet after about 3 s, and next after 6 s. This outlasts that gap. */
+    /** The grace period must cover the gap between the TCP retransmissions at about 3 s and 6 s. */
     static final Duration HEARTBEAT_GRACE_PERIOD = Duration.ofSeconds(5);
 
     /**
-     * @param runId names the process that answered last
-     * @param isUnresponsive whether the last look got no answer
-     * @param reconnectedAt when that process first answered after a silence, since its last heartbeats. A
-     *     further silence does not begin the wait anew, so that it has an end
+     * The probe history of a server.
+     * @param runId identifies the process that responded last
+     * @param isUnresponsive whether the last probe got no response
+     * @param reconnectedAt when that process first responded after an outage. A heartbeat clears
+     * this time. Further outages do not reset it, so the grace period is bounded
      */
     private record ProbeState(String runId, boolean isUnresponsive, Optional<Duration> reconnectedAt) {
         Optional<Duration> reconnectTimeAfterReply(Duration now) {
@@ -32,10 +33,9 @@ public final class ReconnectingServers extends Setup {
     private final Map<String, ProbeState> byAddress = new HashMap<>();
 
     /**
-     * Notes a look at a server's lifeline.
-     *
-     * @param runId names the process that answered, if one did
-     * @param now on a clock that never jumps
+     * Records the result of a liveness probe.
+     * @param runId identifies the responding process, if any
+     * @param now the time on a monotonic clock
      */
     synchronized void onProbeResult(
             String address, ConnectResult result, Optional<String> runId, Duration now) {
@@ -53,7 +53,7 @@ public final class ReconnectingServers extends Setup {
         }
     }
 
-    /** Notes that a server's heartbeats reach this node, so that nobody waits for them. */
+    /** Ends a server's grace period because its heartbeats are reaching this node. */
     synchronized void onHeartbeat(String address) {
         byAddress.computeIfPresent(
                 address, (_, previous) -> new ProbeState(previous.runId(), previous.isUnresponsive(), Optional.empty()));

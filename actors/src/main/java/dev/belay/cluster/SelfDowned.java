@@ -1,7 +1,8 @@
 package dev.belay.cluster;
 
 /**
- * On the event stream: this node is out of the cluster, taken out by others or by its own side, and
- * in a moment its process ends to join anew. Until then it is connected to the nodes there.
+ * Published on the event stream when this node has been downed, by itself or by other nodes. The
+ * process will soon restart in order to rejoin the cluster. Until then it remains connected to its
+ * side of the partition.
  */
 public record SelfDowned() {}

@@ -38,17 +38,18 @@ import org.apache.pekko.cluster.UniqueAddress;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * Turns what this node sees of the cluster into facts about servers, for the server entities that
- * run on this node. Only what this node sees itself can make a server lost, so that a hint that was
- * held up on its way never fences anybody. What others see can only show that a server that is
- * missed here is not lost. One per node; nothing survives a crash, everything is seen again.
+ * Detects server failures from Pekko heartbeats and liveness probes. It notifies the server
+ * entities (the actors that manage one server each) that run on this node. Only this node's own
+ * observations can mark a server as lost, so a delayed report never causes fencing. Observations by
+ * other nodes can only show that a server is still alive. Each node runs one instance, which has no
+ * persistent state.
  */
 public final class ServerFailureDetector extends AbstractBehavior<ServerFailureDetector.Message> {
     public sealed interface Message {}
 
     /**
-     * Tell {@code listener} about this server as long as it does not answer, again and again, and
-     * once when it does.
+     * Subscribes to a server's status. The listener is notified repeatedly while the server is
+     * unresponsive, and once when it responds.
      */
     public record Subscribe(ServerName server, ActorRef<Notification> listener) implements Message {}
 
@@ -61,25 +62,24 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             Optional<LivenessPort.StatusReply> status)
             implements Message {}
 
-    /** What the listener of a server is told about it. */
     public sealed interface Notification {}
 
     /**
-     * The server answers this node again, or for the first time.
-     *
-     * @param incarnation the one that the server names; empty: only heartbeats came. They do not
-     *     tell it, and are of the process that was missed
+     * The server has responded to this node again, or for the first time.
+     * @param incarnation the generation number that the server reported. It is empty if only Pekko
+     * heartbeats arrived. In that case the server still runs the same process as before it became
+     * unreachable
      */
     public record ServerResponded(ServerName server, Optional<Incarnation> incarnation) implements Notification {}
 
     /**
-     * The server does not answer, or has had no lease for too long.
-     *
-     * @param vanishedCount how many servers vanished at about the same time and have not been back for
-     *     long, this one among them
-     * @param totalCount how many there were before: these and those that answer
-     * @param processDead whether connections to its process are refused
-     * @param silentFor how long nothing at all has been heard of it
+     * The server is unresponsive, or has been without a lease (its permission to run VMs) for too
+     * long.
+     * @param vanishedCount the number of servers that vanished at about the same time. It includes
+     * this server, and servers that have only just returned
+     * @param totalCount the number of vanished servers plus the number of responding servers
+     * @param processDead whether connections to the server's node process are refused
+     * @param silentFor the time since anything was last received from the server
      */
     public record ServerLost(
             ServerName server,
@@ -101,19 +101,18 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     private final Cluster cluster;
     private final Map<ServerName, ActorRef<Notification>> listeners = new HashMap<>();
 
-    /** Servers whose listener has to hear as soon as they answer. */
+    /** The servers whose listeners must be notified as soon as the server responds. */
     private final Set<ServerName> notifyOnResponse = new HashSet<>();
 
     private final Map<ServerName, ServerLiveness> livenessByServer = new HashMap<>();
     private final Map<ServerName, UniqueAddress> lastKnownAddresses = new HashMap<>();
 
-    /** Since when former members are none any more. */
+    /** The time at which each former member was first found missing from the member list. */
     private final Map<ServerName, Duration> absentSince = new HashMap<>();
 
-    /** The UIDs of members that were removed for good. The watches' threads read them. */
+    /** The UIDs of permanently removed members. The probe threads read this map. */
     private final Map<ServerName, Long> removedUids = new ConcurrentHashMap<>();
 
-    /** What ends the watch of each other server's lifeline. */
     private final Map<ServerName, Runnable> probeCancelers = new HashMap<>();
 
     private final LivenessPort.Ports ports;
@@ -124,7 +123,9 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     private boolean selfDownedPublished;
 
     /**
-     * @param massFailureWindow servers that vanish within this time of each other have vanished at once
+     * Creates the actor's behavior.
+     * @param massFailureWindow the maximum time between two server failures that count as
+     * simultaneous
      */
     public static Behavior<Message> create(
             NodeDirectory directory,
@@ -165,7 +166,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         timers.startTimerWithFixedDelay(new CheckServers(), CHECK_INTERVAL);
     }
 
-    /** Watches the lifelines of all other servers, and of none that has left the cluster. */
+    /** Starts probing new servers, and stops probing servers that have left the cluster. */
     private void updateProbes() {
         var servers = directory.servers();
         var names = servers.stream().map(NodeDirectory.Node::name).collect(Collectors.toSet());
@@ -217,14 +218,15 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             }
             case CheckServers() -> checkServers();
             case ProbeCompleted probe when directory.node(probe.server()).isEmpty() -> {
-                // It was on its way when that server left the cluster.
+                // The result was in flight when the server left the cluster.
             }
             case ProbeCompleted(var server, var nodeResult, var watchdogResult, var status) -> {
                 updateLiveness(server, liveness(server).withProbeResults(nodeResult, watchdogResult, now()));
                 missingLeaseDetector.update(
                         server, status.filter(this::lacksLeaseDespiteQuorum).isPresent(), now().monotonic());
                 status.ifPresent(reply -> notifyResponded(server, Optional.of(reply.incarnation())));
-                // Heartbeats are read anew with each try, so that no verdict rests on old ones.
+                // Rereads the heartbeat status after each probe so that no verdict rests on stale
+                // heartbeats.
                 checkServers();
             }
         }
@@ -232,8 +234,8 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     }
 
     private void checkServers() {
-        // Another node on this side has taken this one out. When this node does so itself, that is
-        // published at once.
+        // This handles the case in which another node has downed this node. A node that downs
+        // itself publishes the event at that moment.
         if (!selfDownedPublished && cluster.selfMember().status() == MemberStatus.down()) {
             selfDownedPublished = true;
             getContext().getSystem().eventStream().tell(new EventStream.Publish<>(new SelfDowned()));
@@ -273,9 +275,9 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     }
 
     /**
-     * Notes members that the cluster has removed. That is final: such a node can only join as a new
-     * member. It is believed after a while only, as a cluster that ends in this process removes
-     * everybody first.
+     * Records the members that the cluster has removed. Their nodes can rejoin only as new members.
+     * A removal counts only after a grace period, because Pekko also reports all members as removed
+     * when the local node shuts down.
      */
     private void trackRemovedMembers() {
         var currentMembers = new HashMap<ServerName, UniqueAddress>();
@@ -298,7 +300,10 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         return member.status() == MemberStatus.up() || member.status() == MemberStatus.weaklyUp();
     }
 
-    /** Whether this node itself misses the member: Pekko's own list has all whom anybody misses. */
+    /**
+     * Uses only this node's own observation. Pekko's unreachable set is unsuitable, because it also
+     * includes members that only some other node cannot reach.
+     */
     private boolean isUnreachableFromSelf(Member member) {
         return !cluster.readView()
                 .reachability()
@@ -321,8 +326,8 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     }
 
     /**
-     * Whether others on the side of the majority hear the member. Then only its wire to this node
-     * is cut: it still renews its lease, and is not lost.
+     * Returns whether other nodes on the majority side reach the member. If so, only its link to
+     * this node is broken, so it still renews its lease and is not lost.
      */
     private boolean isReachedByMajoritySide(Member member) {
         var members = new HashSet<UniqueAddress>();
@@ -370,7 +375,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         }
     }
 
-    /** What is known of a lost server; empty: it is not lost, or it is too early to say. */
+    /** Returns the notification to send if the server is considered lost, or empty otherwise. */
     private Optional<ServerLost> detectLoss(ServerName server) {
         var now = now().monotonic();
         var liveness = isSuspect(server) ? liveness(server).withEverUp() : liveness(server);

@@ -33,9 +33,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** The singletons. Every node hosts their entities and keeps a copy of their states. */
+/**
+ * Defines all singletons. A singleton is event-sourced state that exists once per cluster
+ * (unrelated to Pekko Cluster Singleton). Its entity can run on any node. Each node uses an
+ * instance of this class to keep a local copy of all singleton states.
+ */
 public final class Singletons {
-    /** The region for all new singletons: another one would cost every node memory and messages. */
+    /**
+     * The shard region for all new singletons. Each additional region would cost every node memory
+     * and messages.
+     */
     public static final String SHARED_REGION = "cluster";
 
     public static final Singleton<MembershipInput, MembershipEvent, MemberList> MEMBERS =
@@ -120,13 +127,16 @@ public final class Singletons {
 
     private final Map<String, Object> states = new ConcurrentHashMap<>();
 
-    /** Returns this copy of a singleton's state. */
-    @SuppressWarnings("unchecked") // Only apply stores a state, under its singleton's ID.
+    /** Returns the local copy of a singleton's state. */
+    @SuppressWarnings("unchecked") // apply() stores each state under the ID of its own singleton.
     public <S> S state(Singleton<?, ?, S> singleton) {
         return (S) states.getOrDefault(singleton.id(), singleton.emptyState());
     }
 
-    /** Applies an event to the singleton that it belongs to, if any. One thread calls this. */
+    /**
+     * Applies an event to the singleton that it belongs to, if any. Only a single thread may call
+     * this method.
+     */
     public void apply(Object event) {
         ALL.forEach(singleton -> apply(singleton, event));
     }

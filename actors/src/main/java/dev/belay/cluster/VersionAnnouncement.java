@@ -5,8 +5,9 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * Before the cluster gets a version, each node remembers that in its data folder. So no build that
- * does not speak it can start there again: it would miss the very command that says so.
+ * Announces an upcoming cluster version so that each node saves it in its data directory before the
+ * upgrade. The saved version prevents an older build from starting on that node. Recording the
+ * version in the journal is not enough, because an older build would miss the upgrade command.
  */
 public final class VersionAnnouncement {
     private static final String REQUEST_PREFIX = LivenessPort.PROTOCOL + " remember ";
@@ -18,9 +19,8 @@ public final class VersionAnnouncement {
     }
 
     /**
-     * Has the other nodes remember it, and returns those that did not say that they do.
-     *
-     * @param livenessPort of their lifelines
+     * Requests that all other nodes record the version.
+     * @return the nodes that did not confirm
      */
     public static List<ServerName> announce(NodeDirectory directory, int livenessPort, int version) {
         return directory.nodes().stream()

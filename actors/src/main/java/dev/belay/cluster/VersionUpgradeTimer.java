@@ -8,17 +8,17 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * When the cluster gets its next version: once all of its nodes have understood that for a while,
- * so that nobody wants to go back.
- *
- * @param supportedSince when the last of them came up with it, on a clock that never jumps; empty: one of
- *     them lacks it or is away
+ * Determines when to upgrade the cluster version. The upgrade is irreversible, so it is due only
+ * after all nodes have supported the next version for some time.
+ * @param supportedSince the monotonic time since which all nodes have supported it; empty while any
+ * node is unreachable or runs an older build
  */
 public record VersionUpgradeTimer(Optional<Duration> supportedSince) {
     public static final VersionUpgradeTimer NOT_STARTED = new VersionUpgradeTimer(Optional.empty());
 
     /**
-     * @param builds those of the nodes that are up
+     * Starts, keeps or resets the timer according to the current builds.
+     * @param builds the builds of the nodes that are up
      */
     public VersionUpgradeTimer update(
             int currentVersion,
@@ -36,14 +36,14 @@ public record VersionUpgradeTimer(Optional<Duration> supportedSince) {
     }
 
     /**
-     * Returns the newest version that all of these builds speak. A cluster that skipped a release
-     * gets there at once, and not after another wait.
+     * Returns the newest version that all the builds support. If a release was skipped, the cluster
+     * therefore upgrades in a single step.
      */
     public static int targetVersion(Collection<BuildVersion> builds) {
         return builds.stream().mapToInt(BuildVersion::maxClusterVersion).reduce(ClusterVersion.NEWEST, Math::min);
     }
 
-    /** The nodes that are away, or do not understand the version after this one. */
+    /** Returns the nodes that are unreachable or do not support the next version. */
     public static List<ServerName> blockingNodes(
             int currentVersion, Collection<ServerName> nodes, Map<ServerName, BuildVersion> builds) {
         return nodes.stream()

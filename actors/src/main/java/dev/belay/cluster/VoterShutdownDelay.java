@@ -10,36 +10,35 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps this node's vote while its machine shuts down, as long as others need it. Machines that
- * shut down together, as with a UPS, would otherwise take the majority from the last guests: these
- * would be paused while they power off, and killed half a minute later.
- *
- * @param runsVms whether a server runs any, as far as this node knows
- * @param peerPort that of the other nodes' lifelines
+ * Delays this node's exit during a machine shutdown for as long as other nodes need its vote.
+ * Several machines may shut down together, for example on a UPS signal. Without the delay, the
+ * cluster would lose quorum while guests are still powering off. Those guests would be paused, and
+ * killed half a minute later.
+ * @param runsVms tests whether a server runs any VMs, according to this node's state
+ * @param peerPort the liveness port of the other nodes
  */
 public record VoterShutdownDelay(
         NodeDirectory directory, Predicate<ServerName> runsVms, LivenessPort livenessPort, int peerPort) {
     private static final Logger LOG = LoggerFactory.getLogger(VoterShutdownDelay.class);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
-    /** A UPS may tell the other machines some seconds later. */
+    /** A UPS may signal the other machines several seconds later. */
     private static final Duration PEER_SHUTDOWN_GRACE_PERIOD = Duration.ofSeconds(20);
 
-    /** What this node's vote is needed for. */
     enum DelayReason {
         NONE,
-        /** Another server that shuts down has guests that are powering off. */
+        /** Another server is shutting down, and its guests are still powering off. */
         GUESTS_POWERING_OFF,
-        /** VMs run on servers that stay, or that are not told yet to shut down. */
+        /** VMs are running on servers that have not begun to shut down. */
         QUORUM_NEEDED
     }
 
-    /** Tells the other nodes, when they ask, that this one is about to go. */
+    /** Makes the liveness port report that this node is shutting down. */
     public void announceShutdown() {
         livenessPort.markShuttingDown();
     }
 
-    /** Returns when this node may go, at the latest after {@code timeout}. Blocks. */
+    /** Blocks until this node may exit or the timeout elapses. */
     public void waitWhileVoteNeeded(Duration timeout) throws InterruptedException {
         var startedAt = TimeMark.now();
         var loggedReason = DelayReason.NONE;
@@ -80,7 +79,7 @@ public record VoterShutdownDelay(
                     reason = shuttingDown ? DelayReason.GUESTS_POWERING_OFF : DelayReason.QUORUM_NEEDED;
                 }
             } catch (IOException _) {
-                // It is off already, or nobody can wait for it.
+                // The node is already off or unreachable, so there is no point in waiting for it.
             }
         }
         return 2L * remainingVoters > voterCount ? DelayReason.NONE : reason;

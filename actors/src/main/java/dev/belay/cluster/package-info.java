@@ -1,5 +1,6 @@
 /**
- * Membership, failure detection, coordinator placement, leases, and interfaces to the cluster log.
+ * Membership, failure detection, placement of sharded entities, lease renewal, and interfaces to
+ * the journal (the replicated event log).
  */
 @NullMarked
 package dev.belay.cluster;

@@ -2,26 +2,28 @@ package dev.belay.decision;
 
 import dev.belay.model.WireName;
 /**
- * A part of a server that may fail by itself, and what was last seen of it.
- *
- * @param name tells it from others of its kind: a bridge for its uplink, a folder for its disk
- * @param reason in words; empty when it is healthy
+ * A server component that can fail independently, and its last observed health.
+ * @param name identifies the component within its kind: the bridge name for an uplink, or a
+ * directory for a disk
+ * @param reason describes the problem; empty if the component is healthy
  */
 public record Component(Kind kind, String name, Health health, @WireName("why") String reason) {
     public enum Kind {
-        /** Where VMs have their files. */
+        /** The storage that holds the VMs' files. */
         DISK,
-        /** A bridge's way to the clients. */
+        /** The NIC that connects a bridge to the client network. */
         UPLINK,
         MEMORY,
         TEMPERATURE,
-        /** What a drive says of itself (SMART). */
+        /** A physical drive's SMART status. */
         DRIVE,
-        /** How long all work stood still for want of memory, or of disks. */
+        /**
+         * Linux pressure stall information: how long all tasks were blocked on memory or disk I/O.
+         */
         PRESSURE
     }
 
-    /** From good to bad; what cannot be seen is not called healthy. */
+    /** Ordered from best to worst. A component that cannot be observed is {@code UNKNOWN}. */
     public enum Health {
         HEALTHY,
         UNKNOWN,
@@ -29,18 +31,18 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
         FAILED
     }
 
-    /** Whether a VM that uses it had better be elsewhere. */
+    /** Returns whether VMs that use this component should run on another server. */
     public boolean isSick() {
         return health.compareTo(Health.DEGRADED) >= 0;
     }
 
-    /** In few words, as the log has it with each state of its server. */
+    /** Keeps the text short, because it appears whenever the server's state is logged. */
     @Override
     public String toString() {
         return "%s %s %s%s".formatted(kind, name, health, isSick() ? " (" + reason + ")" : "");
     }
 
-    /** Whether it is the same part, however it is. */
+    /** Compares kind and name, ignoring health. */
     public boolean isSameComponent(Component other) {
         return kind == other.kind && name.equals(other.name);
     }

@@ -10,16 +10,15 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The CPU that QEMU gives a guest on one server. It is stored as text in {@link QemuInfo#cpu}, whose
- * format cannot change. Releases up to 0.2.0 report only the model.
- *
+ * The virtual CPU that QEMU provides on one server. It is stored as text in {@link QemuInfo#cpu},
+ * whose format cannot change. Releases up to 0.2.0 report only the model.
  * @param vendor empty if only the model is known
- * @param missingFeatures the features of the model that the server lacks
- * @param tscKhz the rate of the time stamp counter; 0 under emulation
+ * @param missingFeatures the features that the model includes but the server lacks
+ * @param tscKhz the rate of the time stamp counter (TSC); 0 under emulation
  * @param level the highest level that the server can provide
  * @param hostFeatureHash a hash of all features that the server can provide; empty if unknown
  * @param flags the {@link CpuFlags} that the server can provide
- * @param scalesTsc whether an arriving guest can keep the TSC rate of another server
+ * @param scalesTsc whether a guest that migrates to this server can keep its previous TSC rate
  */
 public record CpuIdentity(
         String model,
@@ -30,10 +29,10 @@ public record CpuIdentity(
         String hostFeatureHash,
         List<String> flags,
         boolean scalesTsc) {
-    /** The model of a server without the setting {@code belay.qemu.cpu}. */
+    /** The model that a server reports if {@code belay.qemu.cpu} is not set. */
     public static final String DEFAULT_MODEL = "default";
 
-    /** Each boot measures the rate anew. KVM, too, treats rates this close as equal. */
+    /** The TSC rate is measured at each boot and varies slightly. KVM uses the same tolerance. */
     private static final long TSC_TOLERANCE_PPM = 250;
 
     private static final Pattern DETAILS_PATTERN =
@@ -53,7 +52,7 @@ public record CpuIdentity(
         return new CpuIdentity(model, vendor, missingFeatures, tscKhz, level, hostFeatureHash, supportedFlags, canScaleTsc);
     }
 
-    /** Returns this CPU as a guest sees it that migrates here from {@code source}. */
+    /** Returns this CPU as it appears to a guest that migrates here from {@code source}. */
     public CpuIdentity afterMigrationFrom(CpuIdentity source) {
         return scalesTsc
                 ? new CpuIdentity(model, vendor, missingFeatures, source.tscKhz, level, hostFeatureHash, flags, true)
@@ -65,7 +64,7 @@ public record CpuIdentity(
                 <= TSC_TOLERANCE_PPM * Math.min(tscKhz, other.tscKhz);
     }
 
-    /** Returns those of a VM's flags that the server cannot provide, as a list for people. */
+    /** Returns the needed flags that the server cannot provide, separated by commas. */
     public Optional<String> unsupportedFlags(List<String> needed) {
         return needed.stream()
                 .filter(flag -> !flags.contains(flag))
@@ -73,16 +72,16 @@ public record CpuIdentity(
     }
 
     /**
-     * Returns the CPU for a new VM: the highest level that all servers have. Empty if one has none,
-     * or has a configured model, which takes precedence.
-     *
-     * @param servers empty for a server that has not reported yet
+     * Returns the highest CPU level that all servers support, for use in a new VM. The result is
+     * empty if any server supports no level. It is also empty if any server has a configured CPU
+     * model, because that setting takes precedence.
+     * @param servers an element is empty if that server has not reported yet
      */
     public static Optional<CpuLevel> commonLevel(List<Optional<QemuInfo>> servers) {
         var common = CpuLevel.V3;
         for (var server : servers) {
             var cpu = parse(server.map(QemuInfo::cpu).orElse(DEFAULT_MODEL));
-            // Every server built since 2011 has version 2.
+            // Every server built since 2011 supports x86-64-v2.
             var level = cpu.hostFeatureHash.isEmpty() ? Optional.of(CpuLevel.V2) : cpu.level;
             if (level.isEmpty() || !cpu.model.equals(DEFAULT_MODEL)) {
                 return Optional.empty();
@@ -123,8 +122,9 @@ public record CpuIdentity(
     }
 
     /**
-     * Like {@link #differenceFrom(CpuIdentity, ServerName)}, for a VM with a CPU of its own. The
-     * servers' models do not matter then. A server that lacks a feature refuses the VM itself.
+     * Works like {@link #differenceFrom(CpuIdentity, ServerName)}, but uses the VM's own CPU model
+     * instead of the servers' configured models. Individual features are not checked here, because
+     * a server refuses the VM if it lacks a feature.
      */
     public Optional<String> differenceFrom(CpuIdentity other, ServerName otherServer, String cpu) {
         if (CpuLevel.fromName(cpu).filter(this::isBelowLevel).isPresent()) {
@@ -144,7 +144,10 @@ public record CpuIdentity(
         return !hostFeatureHash.isEmpty() && level.filter(supported -> supported.compareTo(needed) >= 0).isEmpty();
     }
 
-    /** Returns why a guest running on {@code otherServer} cannot continue on this CPU, as a clause. */
+    /**
+     * Returns why a guest cannot move from the other server's CPU to this CPU. The text omits its
+     * subject, as in "has CPU vendor ...".
+     */
     public Optional<String> differenceFrom(CpuIdentity other, ServerName otherServer) {
         boolean areVendorsKnown = !vendor.isEmpty() && !other.vendor.isEmpty();
         if (areVendorsKnown && !vendor.equals(other.vendor)) {

@@ -2,12 +2,13 @@ package dev.belay.decision;
 
 import java.util.List;
 
-/** What a core answers. */
+/**
+ * The result of passing an input to a state machine.
+ * @param <E> the type of the events to store
+ * @param <A> the type of the side effects to run
+ */
 public sealed interface Decision<E, A> {
-    /**
-     * {@code events} are stored first; {@code actions} run only after that. Without events: only
-     * something to tell.
-     */
+    /** The input was accepted. The actions run only after the events, if any, are stored. */
     record Accepted<E, A>(List<E> events, List<A> actions) implements Decision<E, A> {
         public Accepted {
             events = List.copyOf(events);
@@ -15,21 +16,21 @@ public sealed interface Decision<E, A> {
         }
     }
 
-    /** Nothing to do, on purpose: a repeat, or news that came too late. */
+    /** The input was deliberately ignored, for example because it is a duplicate or is stale. */
     record Ignored<E, A>(String reason) implements Decision<E, A> {}
 
-    /** A request that cannot be carried out now; nothing changes. */
+    /** The input was a request that cannot be carried out now. Nothing changes. */
     record Rejected<E, A>(Reason reason, String message) implements Decision<E, A> {}
 
-    /** Why a request is refused, as the endpoint needs to know it. */
+    /** The category of a rejection, from which the API derives its response status. */
     enum Reason {
-        /** No VM or server of that name. */
+        /** No VM or server has the given name. */
         NOT_FOUND,
         /** The name is taken. */
         EXISTS,
-        /** Not in the state that it is in now. */
+        /** The request is not allowed in the current state. */
         CONFLICT,
-        /** Asks for something that Belay does not do. */
+        /** Belay does not support the request. */
         UNSUPPORTED
     }
 }

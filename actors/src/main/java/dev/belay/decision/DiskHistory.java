@@ -10,16 +10,18 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a server has to expect of a VM's mirrored disks, and what else of that name lies on servers.
- *
- * @param predecessorEpoch the newest epoch of an earlier VM of that name: whatever is as old as that is not
- *     this one's, unless it is heir to it
- * @param hasRun whether its guest has run for certain, so that the disks are there, or lost
- * @param inheritedEpochs the epochs of earlier VMs with whose disks it goes on
- * @param newDiskNames names of disks that it got later, and with which its guest has not run for certain:
- *     those are made where they are not
- * @param orphanedDisks disks that it does not use, the latest first
- * @param inheritance disks of a VM of another name, which it takes over where it first runs
+ * Records which mirrored disk files belong to a VM and whether they must already exist. VM names
+ * can be reused, so files are attributed to a VM by the {@link Epoch} in which they were created.
+ * Epochs keep increasing across VMs with the same name.
+ * @param predecessorEpoch the latest epoch of an earlier VM with this name. Files from that epoch
+ * or before belong to this VM only if it inherited them
+ * @param hasRun whether the guest has definitely run, in which case a missing disk means data loss
+ * @param inheritedEpochs the epochs of earlier VMs whose disks this VM inherited
+ * @param newDiskNames recently added disks, which the guest may not have used yet. They are created
+ * if they are missing
+ * @param orphanedDisks unused disks that are stored under this VM's name, latest first
+ * @param inheritance the disks to take over from a VM with another name. The transfer happens on
+ * the server where this VM first runs
  */
 public record DiskHistory(
         @WireName("before") Epoch predecessorEpoch,
@@ -28,15 +30,15 @@ public record DiskHistory(
         @WireName("fresh") List<String> newDiskNames,
         @WireName("kept") List<OrphanedDisks> orphanedDisks,
         @WireName("legacy") Optional<Inheritance> inheritance) {
-    /** Of the first VM of its name. */
+    /** The history of a new VM whose name was never used before. */
     public static final DiskHistory NONE = new DiskHistory(Epoch.NONE, false);
 
     public static final DiskHistory HAS_RUN = new DiskHistory(Epoch.NONE, true);
 
-    /** Older ones are forgotten here; their files stay. */
+    /** Older entries are dropped from the history, but their files are not deleted. */
     private static final int MAX_ORPHANED_ENTRIES = 20;
 
-    /** Epochs after {@code after}, up to {@code upTo}. */
+    /** The epochs from {@code after} (exclusive) to {@code upTo} (inclusive). */
     public record EpochRange(Epoch after, Epoch upTo) {
         boolean contains(Epoch epoch) {
             return epoch.isAfter(after) && !epoch.isAfter(upTo);
@@ -44,8 +46,9 @@ public record DiskHistory(
     }
 
     /**
-     * @param vm whose disks they were
-     * @param epochs its epochs: they began on each server at one of them
+     * Disks to take over from a VM with another name.
+     * @param vm the previous owner
+     * @param epochs the previous owner's epochs; each server's copy was created in one of them
      */
     public record Inheritance(VmName vm, @WireName("of") List<EpochRange> epochs) {
         public Inheritance {
@@ -63,7 +66,7 @@ public record DiskHistory(
         orphanedDisks = orphanedDisks.stream().limit(MAX_ORPHANED_ENTRIES).toList();
     }
 
-    /** With the disks that it was created with, and nothing else. */
+    /** Creates a history without added, inherited or orphaned disks. */
     public DiskHistory(Epoch predecessorEpoch, boolean hasRun) {
         this(predecessorEpoch, hasRun, List.of(), List.of(), List.of(), Optional.empty());
     }
@@ -76,24 +79,24 @@ public record DiskHistory(
         return new DiskHistory(predecessorEpoch, hasRun, inheritedEpochs, newNames, orphaned, inheritance);
     }
 
-    /** Goes on with these disks as if they had always been its own. */
+    /** Takes over disks that an earlier VM with the same name left behind. */
     public DiskHistory inheriting(OrphanedDisks disks) {
         var stillOrphaned = orphanedDisks.stream().filter(orphaned -> !orphaned.equals(disks)).toList();
         return new DiskHistory(predecessorEpoch, true, disks.epochs(), newDiskNames, stillOrphaned, inheritance);
     }
 
-    /** Goes on with those that a VM of another name left. */
+    /** Takes over disks that a VM with another name left behind. */
     public DiskHistory inheritingFrom(VmName vm, OrphanedDisks disks) {
         return new DiskHistory(
                 predecessorEpoch, true, inheritedEpochs, newDiskNames, orphanedDisks, Optional.of(new Inheritance(vm, disks.epochs())));
     }
 
-    /** Whether what began on a server at this epoch is its own. */
+    /** Returns whether a disk copy that was created in the given epoch belongs to this VM. */
     public boolean owns(Epoch creationEpoch) {
         return creationEpoch.isAfter(predecessorEpoch) || inheritedEpochs.stream().anyMatch(range -> range.contains(creationEpoch));
     }
 
-    /** All epochs that were its own until now. */
+    /** Returns all epochs that belong to this VM, including inherited epochs. */
     public List<EpochRange> ownedEpochs(Epoch latestEpoch) {
         var ranges = new ArrayList<>(inheritedEpochs);
         ranges.add(new EpochRange(predecessorEpoch, latestEpoch));
@@ -101,8 +104,8 @@ public record DiskHistory(
     }
 
     /**
-     * Returns the VM without the images it no longer needs: those of mirrored disks that have data
-     * and a known size.
+     * Returns the spec without the base images that are no longer needed. A mirrored disk needs no
+     * base image once it has data and a known size.
      */
     public VmSpec withoutUnneededImages(VmSpec spec) {
         return spec.withDisks(
@@ -117,7 +120,7 @@ public record DiskHistory(
                         .toList());
     }
 
-    /** What a server need not know is left out. */
+    /** Omits the orphaned disks, which need not be sent to a server. */
     public DiskHistory withoutOrphanedDisks() {
         return orphanedDisks.isEmpty() ? this : new DiskHistory(predecessorEpoch, hasRun, inheritedEpochs, newDiskNames, List.of(), inheritance);
     }

@@ -6,13 +6,11 @@ import java.time.Instant;
 import java.util.Locale;
 
 /**
- * A long job that reads the disks of a running VM.
- *
- * @param replica the instance or mirror that it runs on
- * @param since tells it apart from an earlier job, whose end may be reported late
+ * A long-running job that reads the disks of a running VM.
+ * @param replica identifies the server and VM process whose disk copy the job reads
+ * @param since the start time. It keeps a late report about an earlier job from matching this job
  */
 public record DiskJob(Kind kind, @WireName("copy") RunRight replica, Instant since) {
-    /** What the job does. */
     public enum Kind {
         BACKUP,
         SNAPSHOT,

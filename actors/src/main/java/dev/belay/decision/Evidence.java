@@ -4,9 +4,8 @@ import dev.belay.model.WireName;
 import java.time.Instant;
 
 /**
- * Something that was seen, for the report.
- *
- * @param at wall time at {@code node}; told, never computed with
- * @param node the node that saw it
+ * An observation to include in a failover report.
+ * @param at the observing node's wall-clock time, used only for display
+ * @param node the node that made the observation
  */
 public record Evidence(Instant at, @WireName("where") String node, @WireName("what") String description) {}

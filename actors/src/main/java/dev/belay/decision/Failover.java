@@ -10,12 +10,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The report of one failover, growing while it goes on.
- *
- * @param number counts a VM's failovers from 1; {@link #PLANNED} of a move that nothing forced,
- *     which is none. What was stored before there was that number counts them all
- * @param to the server that took over; empty until one has
- * @param endedAt when the VM ran again; empty until then, or when it was not wanted any more
+ * The report of a failover. Steps are added as the failover progresses.
+ * @param number the sequence number among the VM's failovers, starting at 1, or {@link #PLANNED}
+ * for a planned migration. Older releases numbered planned migrations too
+ * @param to the server that took over; empty until the takeover
+ * @param endedAt when the VM was running again; empty until then, or if the VM was no longer meant
+ * to run
  */
 public record Failover(
         int number,
@@ -28,8 +28,9 @@ public record Failover(
     public static final int PLANNED = 0;
 
     /**
-     * @param node the node that saw, decided or did it
-     * @param tookMs how long an effect took, measured there; -1 when it has no duration
+     * An entry in the failover's timeline.
+     * @param node the node that observed, decided or performed the step
+     * @param tookMs the duration as measured on that node, or -1 if the step has no duration
      */
     public record Step(Instant at, @WireName("where") String node, @WireName("what") String description, long tookMs) {}
 
@@ -37,7 +38,10 @@ public record Failover(
         steps = List.copyOf(steps);
     }
 
-    /** When the first sign was seen: that is before the failover began, and reported after. */
+    /**
+     * Returns when the first symptom was observed. This can precede {@code startedAt}, because
+     * evidence is added to the report after the failover begins.
+     */
     public Instant firstSymptomAt() {
         return steps.stream()
                 .map(Step::at)
@@ -46,7 +50,9 @@ public record Failover(
                 .orElse(startedAt);
     }
 
-    /** From the first sign to the VM running again; empty until then. */
+    /**
+     * Returns the time from the first symptom until the VM ran again, or empty if it has not yet.
+     */
     public Optional<Duration> duration() {
         return endedAt.map(end -> Duration.between(firstSymptomAt(), end));
     }
@@ -55,7 +61,7 @@ public record Failover(
         return number == PLANNED;
     }
 
-    /** Something failed while the VM was on its way. */
+    /** Converts a planned migration into a numbered failover, after a failure interrupted it. */
     public Failover asUnplanned(int newNumber, String newCause) {
         return new Failover(newNumber, newCause, from, to, startedAt, endedAt, steps);
     }

@@ -2,18 +2,27 @@ package dev.belay.decision;
 
 import java.time.Instant;
 
-/** Why we know that an incarnation of a server runs nothing any more. */
+/**
+ * Confirmation that an incarnation (generation) of a server no longer runs any VMs, so that they
+ * can safely start elsewhere.
+ */
 public record FencingProof(Kind kind, String detail, Instant at) {
     public enum Kind {
-        /** Its lease ran out, waited for after the fencing was committed (safety.md 13). */
+        /**
+         * The cluster stopped renewing the server's lease (its short-lived permission to run VMs),
+         * and then waited for that lease to expire (safety.md 13).
+         */
         LEASE,
-        /** A fence agent switched it off and confirmed that it is off (safety.md 15). */
+        /** A fence agent powered the server off and confirmed that it is off (safety.md 15). */
         AGENT,
-        /** The server came back with another boot: nothing survives a reboot. */
+        /** The server has rebooted, which terminates all of its VMs. */
         REBOOTED,
-        /** The server itself killed everything of that incarnation and said so. */
+        /** The server confirmed that it killed all VM processes of that incarnation. */
         CLEANED,
-        /** A person confirmed it after its lease had been waited out; trusted as an agent is. */
+        /**
+         * An operator confirmed the fencing after the lease had expired. This is trusted as much as
+         * a fence agent's confirmation.
+         */
         PERSON
     }
 }

@@ -12,11 +12,11 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Mirrored disks that no VM uses any more; their files stay on the servers.
- *
- * @param upToDateServers servers whose copies of them have the newest bytes
- * @param epochs the epochs of the VM that had them, the latest last
- * @param detached away from a VM that went on without them; otherwise it was deleted with them
+ * Mirrored disks that are no longer used by any VM. Their files remain on the servers.
+ * @param upToDateServers the servers whose copies are up to date
+ * @param epochs the epochs (run numbers) of the VM that owned the disks, latest last
+ * @param detached true if the disks were detached from a VM; false if the VM was deleted or
+ * reverted
  */
 public record OrphanedDisks(
         List<DiskSpec> disks, @WireName("newest") Set<ServerName> upToDateServers, @WireName("of") List<DiskHistory.EpochRange> epochs, @WireName("taken") boolean detached) {
@@ -28,12 +28,15 @@ public record OrphanedDisks(
         epochs = List.copyOf(epochs);
     }
 
-    /** Whether what began on a server at this epoch is of these. */
+    /** Returns whether a disk copy that was created in the given epoch belongs to these disks. */
     public boolean includes(Epoch epoch) {
         return epochs.stream().anyMatch(range -> range.contains(epoch));
     }
 
-    /** The newest epoch of their VM; names them among others of that name. */
+    /**
+     * Returns the owner's latest epoch. It identifies this entry among the orphaned disks with the
+     * same VM name.
+     */
     public Epoch lastEpoch() {
         return epochs.getLast().upTo();
     }

@@ -4,13 +4,13 @@ import dev.belay.model.WireName;
 import java.util.Optional;
 
 /**
- * What a server runs VMs with, as its node found it.
- *
- * @param version as QEMU tells it, {@code 11.1.3} say
- * @param machine the versioned machine type that a VM gets which starts there
- * @param accelerator what runs a guest's code there, {@code kvm} say
- * @param cpu the text of a {@link CpuIdentity}
- * @param lockstepProblem why no VM may run in lockstep with it, in a clause; empty: it was seen to do so
+ * The QEMU installation that Belay detected on a server.
+ * @param version the version that QEMU reports, such as {@code 11.1.3}
+ * @param machine the versioned machine type for VMs that start on this server
+ * @param accelerator QEMU's accelerator, such as {@code kvm}
+ * @param cpu the text form of a {@link CpuIdentity}
+ * @param lockstepProblem why this QEMU must not be used for lockstep (running one VM on two
+ * servers); empty if lockstep was verified to work
  */
 public record QemuInfo(
         String version,

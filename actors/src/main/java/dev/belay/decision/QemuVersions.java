@@ -9,21 +9,24 @@ public final class QemuVersions {
 
     private QemuVersions() {}
 
-    /** Returns false if either version is malformed. */
+    /**
+     * Returns whether {@code version} is newer than {@code other}, or false if either is malformed.
+     */
     public static boolean isNewer(String version, String other) {
         return VERSION.matcher(version).matches()
                 && VERSION.matcher(other).matches()
                 && Arrays.compare(numbers(version), numbers(other)) > 0;
     }
 
-    /** Whether they differ at most in the patch level. */
+    /** Returns whether the versions differ at most in the patch level. */
     public static boolean isSameSeries(String version, String other) {
         return series(version).equals(series(other));
     }
 
     /**
-     * Whether a guest can migrate between these QEMU versions. Its machine type pins the features
-     * of a named CPU model, but "host" and "max" get whatever each release supports.
+     * Returns whether a guest can migrate between these QEMU versions. The CPU models "host" and
+     * "max" require the same release series, because their features vary between releases. For all
+     * other models, the VM's machine type fixes the features.
      */
     public static boolean canMigrate(String from, String to, String cpu) {
         return from.equals(to)

@@ -5,14 +5,14 @@ import java.util.function.BiFunction;
 import java.util.function.Function;
 
 /**
- * State that exists once per cluster and has no actions, such as the list of images.
- *
- * @param region the sharding region of its entity. Like {@code id}, it is fixed once released
+ * Defines an event-sourced entity that exists once per cluster and has no side effects, such as the
+ * list of images. This is not a Pekko Cluster Singleton.
+ * @param region the entity's sharding region. Like {@code id}, it must not change once released
  * @param id the entity's name, and the second part of its persistence ID
- * @param summary what the log shows of a state
- * @param <I> inputs
- * @param <E> events
- * @param <S> state
+ * @param summary formats a state for logging
+ * @param <I> the input type
+ * @param <E> the event type
+ * @param <S> the state type
  */
 public record Singleton<I, E, S>(
         String region,

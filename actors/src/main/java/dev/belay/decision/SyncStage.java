@@ -2,23 +2,24 @@ package dev.belay.decision;
 
 import dev.belay.model.PairPurpose;
 
-/** How far a VM is on its way to two servers. */
+/**
+ * The stages of copying a running VM to a second server. The first three set up lockstep, in which
+ * the VM runs on both servers.
+ */
 public enum SyncStage {
-    /** The secondary gets a copy of each disk while the guest runs. */
+    /** The second server receives a copy of each disk while the guest runs. */
     DISKS,
-    /** The secondary gets the guest's memory while the guest runs. */
+    /** The second server receives the guest's memory while the guest runs. */
     MEMORY,
-    /** The guest is paused for a moment, and goes on on both. */
+    /** The guest pauses briefly and then resumes on both servers. */
     LOCKSTEP,
-    /** At level RESTART, and all there is to it: a copy of each disk, while the guest runs. */
+    /** The only stage of setting up a mirror: each disk is copied while the guest runs. */
     MIRROR,
     /**
-     * On its way off a server, and all there is to it: the other one gets its memory and goes on
-     * with it.
+     * The only stage of a live migration: the target receives the guest's memory and takes over.
      */
     MIGRATION;
 
-    /** What it is a stage of. */
     public PairPurpose purpose() {
         return switch (this) {
             case DISKS, MEMORY, LOCKSTEP -> PairPurpose.LOCKSTEP;

@@ -3,9 +3,9 @@ package dev.belay.decision;
 import java.util.List;
 
 /**
- * What a core on a server answers: how it stands from here on, and what to do, in this order. A
- * command that cannot be carried out takes the rest, and the new state, with it: the input is as if
- * it had not come, and will come again.
+ * The result of a server-side state machine step: the next state and the commands to execute in
+ * order. If a command fails, the remaining commands and the new state are discarded, and the input
+ * is delivered again later.
  */
 public record Transition<S, C>(S state, List<C> commands) {
     public Transition {

@@ -15,43 +15,55 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Work that a VM's entity hands out. Every action is idempotent: it is sent again until its answer
- * came.
+ * A side effect that a VM's entity (its event-sourced actor) requests. Every action must be
+ * idempotent, because it is resent until its reply arrives as a {@link VmInput}.
+ *
+ * <p>A {@link RunRight} identifies a replica, which is the VM's process on one server. Each new
+ * replica gets the next {@link Epoch}. The primary replica may be paired with a lockstep secondary
+ * (a live copy of the guest) or a mirror (a copy of only the disks).
  */
 public sealed interface VmAction {
-    /** To the server's entity. */
+    /** Asks the server's entity to reserve memory for the replica with this epoch. */
     record Reserve(ServerName server, Epoch epoch, int memoryMiB) implements VmAction {}
 
-    /** To the server's entity: nothing of the VM runs there with an epoch up to this one. */
+    /**
+     * Releases the VM's reservations on the server, up to and including the given epoch. None of
+     * those replicas runs there.
+     */
     record Release(ServerName server, Epoch upTo) implements VmAction {}
 
-    /** To the server's entity: does this incarnation still hold? */
+    /** Asks the server's entity whether this incarnation is still valid. */
     record CheckIncarnation(ServerName server, Incarnation incarnation) implements VmAction {}
 
-    /** To the server that the right names. */
+    /** A command for the server that holds the run right. */
     sealed interface ReplicaCommand extends VmAction {
         RunRight runRight();
     }
 
-    /** Asks how a replica does: its server looks at it before it answers. */
+    /** A status query. The server inspects the replica before it replies. */
     sealed interface ReplicaQuery extends ReplicaCommand {}
 
     record StartReplica(@WireName("right") RunRight runRight, VmSpec spec, @WireName("past") DiskHistory diskHistory) implements ReplicaCommand {}
 
-    /** End this right and every older one. */
+    /** Terminates this replica and all older replicas of the VM. */
     record StopReplica(@WireName("right") RunRight runRight, boolean kill) implements ReplicaCommand {}
 
     /**
-     * Does this replica still run?
-     *
-     * @param level the VM's by now, which a running replica was not started with if it changed
+     * Asks whether the replica is still running.
+     * @param level the VM's current protection level, which may have changed since the replica
+     * started
      */
     record CheckRunning(@WireName("right") RunRight runRight, ProtectionLevel level) implements ReplicaQuery {}
 
-    /** Is its guest still in trouble? TroubleSeen answers. */
+    /**
+     * Asks whether the guest still has a problem. The reply is {@link VmInput.GuestHealthReported}.
+     */
     record CheckGuestHealth(@WireName("right") RunRight runRight) implements ReplicaQuery {}
 
-    /** Asks whether a job still runs. DiskJobOver answers if it does not. */
+    /**
+     * Asks whether a job is still running. If it is not, the reply is {@link
+     * VmInput.DiskJobFinished}.
+     */
     record CheckDiskJob(DiskJob job) implements ReplicaCommand {
         @Override
         public RunRight runRight() {
@@ -60,12 +72,16 @@ public sealed interface VmAction {
     }
 
     /**
-     * Does this replica still run? As the journal says, it is in lockstep with its partner: from
-     * here on it may live by that one's word, too (safety.md 14).
+     * Asks whether the replica is still running, and notifies its server that lockstep has been
+     * committed to the journal. From then on, the peer can vouch for the replica, that is, keep it
+     * running even if its server's lease expires (safety.md 14).
      */
     record CheckRunningInLockstep(@WireName("right") RunRight runRight, @WireName("partner") RunRight peer) implements ReplicaQuery {}
 
-    /** To the secondary's server: start it, waiting for the primary. SecondaryReady answers. */
+    /**
+     * Starts the secondary, which then waits for the primary. The reply is {@link
+     * VmInput.SecondaryReady}.
+     */
     record PrepareSecondary(
             RunRight secondary, RunRight primary, PairPurpose purpose, VmSpec spec, @WireName("past") DiskHistory diskHistory)
             implements ReplicaCommand {
@@ -76,8 +92,8 @@ public sealed interface VmAction {
     }
 
     /**
-     * To the secondary's server, when the primary's says that both run in lockstep: does it see
-     * that, too? LockstepSeen answers, as soon as it does.
+     * Asks the secondary to confirm the sync after the primary has reported completion. The reply
+     * is {@link VmInput.SyncConfirmed}, sent as soon as the secondary is in sync.
      */
     record AwaitSync(RunRight secondary, RunRight primary) implements ReplicaCommand {
         @Override
@@ -86,7 +102,10 @@ public sealed interface VmAction {
         }
     }
 
-    /** To the primary's server: into lockstep with it. PairRaised or RaiseFailed answer. */
+    /**
+     * Instructs the primary to sync to the secondary. The reply is {@link VmInput.SyncCompleted} or
+     * {@link VmInput.SyncFailed}.
+     */
     record StartSync(RunRight primary, RunRight secondary, @WireName("at") PairAddress address) implements ReplicaCommand {
         @Override
         public RunRight runRight() {
@@ -94,7 +113,10 @@ public sealed interface VmAction {
         }
     }
 
-    /** To the winner's server: the pair is over, and it goes on alone. SoloDone answers. */
+    /**
+     * Instructs the winner to continue alone after its pair has split. The reply is {@link
+     * VmInput.SoloDone}.
+     */
     record GoSolo(RunRight winner, RunRight loser) implements ReplicaCommand {
         @Override
         public RunRight runRight() {
@@ -103,8 +125,8 @@ public sealed interface VmAction {
     }
 
     /**
-     * To the primary's server: its own disks are outdated, and its guest goes on over those of its
-     * mirror.
+     * Instructs the primary to continue on its mirror's disks, because its local disks are
+     * outdated.
      */
     record BorrowDisks(RunRight primary, @WireName("holder") RunRight mirror) implements ReplicaCommand {
         @Override
@@ -114,8 +136,8 @@ public sealed interface VmAction {
     }
 
     /**
-     * These media belong into the CD drives of a guest that runs on one server. Its server puts
-     * them in, and has nothing to answer.
+     * Inserts these ISOs into the guest's CD drives. The guest must be running on a single server.
+     * There is no reply.
      */
     record SetIsos(@WireName("right") RunRight runRight, List<CdromSpec> drives) implements ReplicaCommand {
         public SetIsos {
@@ -124,10 +146,9 @@ public sealed interface VmAction {
     }
 
     /**
-     * To the primary's server, before the secondary goes on as it was planned to: pass a checkpoint
-     * now, so that the two do not differ in what came last. HandOver answers, also if it cannot.
-     *
-     * @param userRequested as of {@link VmInput.HandOver}
+     * Instructs the primary to take a checkpoint before a planned switchover, so that the secondary
+     * has the latest state. The reply is {@link VmInput.HandOver}, even if the checkpoint fails.
+     * @param userRequested see {@link VmInput.HandOver}
      */
     record ForceCheckpoint(RunRight primary, RunRight secondary, @WireName("asked") boolean userRequested) implements ReplicaCommand {
         @Override
@@ -136,33 +157,38 @@ public sealed interface VmAction {
         }
     }
 
-    /** Grows the disks of an instance that has no second copy. DisksGrown answers. */
+    /**
+     * Enlarges the replica's disks, which must not have a second copy at that time. The reply is
+     * {@link VmInput.DisksGrown}.
+     */
     record GrowDisks(@WireName("right") RunRight runRight, List<DiskSpec> disks) implements ReplicaCommand {
         public GrowDisks {
             disks = List.copyOf(disks);
         }
     }
 
-    /** Say HandOver after {@code timeout}, if nobody did. */
+    /**
+     * Schedules {@link VmInput.HandOver}, in case the primary's server does not send it in time.
+     */
     record ScheduleHandOver(Duration timeout, RunRight primary, RunRight secondary, boolean userRequested)
             implements VmAction {}
 
-    /** Say BackOffOver for this epoch after {@code delay}. */
+    /** Schedules {@link VmInput.BackOffElapsed}. */
     record ScheduleBackOffEnd(Duration delay, Epoch epoch) implements VmAction {}
 
     /**
-     * Say Outlived when whoever lived by the word of {@code peer}, which has ended by now, lives
-     * no more: after the longest lease, and the time that one is kept whose node starts anew,
-     * counted from now.
+     * Schedules {@link VmInput.PeerVouchExpired}. The peer has terminated, but the other replica
+     * may keep running until the peer's last vouch expires. The delay starts now, and covers both
+     * the longest lease and the grace period for a node restart.
      */
     record ScheduleVouchExpiry(RunRight peer) implements VmAction {}
 
-    /** Say Insist for this epoch after {@code timeout}. */
+    /** Schedules {@link VmInput.PriorityWaitElapsed}. */
     record SchedulePriorityTimeout(Duration timeout, Epoch epoch) implements VmAction {}
 
-    /** Say RaiseOverdue for this epoch after {@code timeout}. */
+    /** Schedules {@link VmInput.SyncTimedOut}. */
     record ScheduleSyncTimeout(Duration timeout, Epoch secondary) implements VmAction {}
 
-    /** Say Settled for this epoch after {@code delay}. */
+    /** Schedules {@link VmInput.Stabilized}. */
     record ScheduleStabilized(Duration delay, Epoch epoch) implements VmAction {}
 }

@@ -14,28 +14,33 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a VM's entity is told: a user's request or news. News name the right that they speak of, so
- * that late ones are known.
+ * An input to a VM's entity (its event-sourced actor): a user request, a notification or a timer.
+ *
+ * <p>A {@link RunRight} identifies a replica, which is the VM's process on one server.
+ * Notifications include the run right, so that stale notifications can be detected. The primary
+ * replica may be paired with a lockstep secondary (a live copy of the guest) or a mirror (a copy of
+ * only the disks).
  */
 public sealed interface VmInput {
-    /** A user's wish. */
+    /** A request from a user. */
     sealed interface Request extends VmInput {}
 
     /**
-     * @param start whether it shall run at once
+     * Creates a VM.
+     * @param start whether to start the VM immediately
      */
     record Create(VmSpec spec, boolean start) implements Request {}
 
     /**
-     * Likewise, and it goes on with the mirrored disks of an earlier VM.
-     *
-     * @param ownerEpoch that one's newest epoch; empty: of the only one that left any
-     * @param available by VMs of its own or another name, and still there
+     * Creates a VM that inherits the mirrored disks of an earlier VM.
+     * @param ownerEpoch the earlier VM's latest epoch; may be empty if only one VM left disks
+     * behind
+     * @param available the disks to choose from, which may be stored under another VM name
      */
     record CreateWithDisks(VmSpec spec, boolean start, @WireName("of") Optional<Epoch> ownerEpoch, @WireName("left") AvailableDisks available)
             implements Request {}
 
-    /** What deleted VMs of that name left. */
+    /** The remaining disks of deleted VMs that had the given name. */
     record AvailableDisks(VmName vm, @WireName("remains") List<OrphanedDisks> orphanedDisks) {
         public AvailableDisks {
             orphanedDisks = List.copyOf(orphanedDisks);
@@ -43,9 +48,9 @@ public sealed interface VmInput {
     }
 
     /**
-     * One that exists becomes as {@code spec} says.
-     *
-     * @param baseSpec what it was when that was thought out; empty: of no matter
+     * Replaces the spec of an existing VM.
+     * @param baseSpec the spec that {@code spec} was derived from, used to detect concurrent
+     * changes; empty to skip that check
      */
     @WireName("Change") record ChangeSpec(VmSpec spec, @WireName("from") Optional<VmSpec> baseSpec) implements Request {
         public ChangeSpec(VmSpec spec) {
@@ -54,13 +59,15 @@ public sealed interface VmInput {
     }
 
     /**
-     * Powers the VM off, and replaces its mirrored disks with the images that {@code spec} names.
-     *
+     * Powers off the VM, and recreates its mirrored disks from the images in {@code spec}.
      * @param baseSpec the specification that {@code spec} was derived from
      */
     record Revert(VmSpec spec, @WireName("from") VmSpec baseSpec) implements Request {}
 
-    /** Gives a stopped VM back the disks that a revert replaced, which {@code spec} describes. */
+    /**
+     * Restores the disks from before a {@link Revert}. The VM must be stopped, and {@code spec}
+     * describes those disks.
+     */
     record UndoRevert(VmSpec spec, @WireName("from") VmSpec baseSpec, OrphanedDisks disks) implements Request {}
 
     record Start() implements Request {}
@@ -69,29 +76,34 @@ public sealed interface VmInput {
     record StartFromCd(String drive) implements Request {}
 
     /**
-     * @param kill without asking the guest
+     * Stops the VM.
+     * @param kill whether to power off without a graceful guest shutdown
      */
     record Stop(boolean kill) implements Request {}
 
     /**
-     * @param force also while it runs: kills it first
+     * Deletes the VM.
+     * @param force whether to kill and delete a running VM
      */
     record Delete(boolean force) implements Request {}
 
     @WireName("Protect") record SetProtectionLevel(ProtectionLevel level) implements Request {}
 
-    /** The VM goes on on this server, if that can take it. */
+    /** Migrates the VM to the given server, if that server can host it. */
     @WireName("Move") record Migrate(ServerName to) implements Request {}
 
-    /** A VM on two servers goes on at the second one; the first is ended. */
+    /** Promotes the VM's secondary and terminates its primary. */
     record Switchover() implements Request {}
 
-    /** The server keeps memory free for this epoch. */
+    /** The server has reserved memory for this epoch. */
     record Reserved(ServerName server, Incarnation incarnation, Epoch epoch) implements VmInput {}
 
     record ReservationRefused(ServerName server, Epoch epoch, @WireName("why") String reason) implements VmInput {}
 
-    /** The guest's CPUs run. {@code timings}: what the server did and how long each took. */
+    /**
+     * The guest's CPUs are running.
+     * @param timings the steps of the start and their durations
+     */
     record ReplicaStarted(@WireName("right") RunRight runRight, String detail, List<Timing> timings) implements VmInput {
         public ReplicaStarted {
             timings = List.copyOf(timings);
@@ -99,27 +111,23 @@ public sealed interface VmInput {
     }
 
     /**
-     * The server could not start it and runs nothing of this right.
-     *
-     * @param neverRan known for sure: its guest's CPUs were never continued, so what its disks hold
-     *     is what they held before
+     * The server could not start the replica, and none of its processes are running.
+     * @param neverRan true if the guest's CPUs definitely never ran, so that its disks are
+     * unchanged
      */
     record ReplicaStartFailed(@WireName("right") RunRight runRight, @WireName("why") String reason, @WireName("elsewhere") boolean retryElsewhere, boolean neverRan)
             implements VmInput {}
 
-    /**
-     * No process of this right runs, and none will: it ended, or was never started and will not be.
-     * This type's name is stored as a reason, in {@code LoserEnded}, and so must stay.
-     */
+    /** The replica will never run again: it has terminated, or can no longer be started. */
     record ReplicaGone(@WireName("right") RunRight runRight, Cause cause, String detail) implements VmInput {}
 
     /**
-     * Its server's disk does not answer now, and the guest waits for it. Told for as long as that
-     * is so, and only where another server has a copy.
+     * The server's disk is not responding, and the guest is waiting for it. This is reported for as
+     * long as the stall lasts, and only if another server has a copy.
      */
     @WireName("DiskSilent") record DiskStalled(@WireName("right") RunRight runRight, @WireName("why") String reason) implements VmInput {}
 
-    /** The instance's disks have at least these sizes. */
+    /** The replica's disks have at least these sizes. */
     record DisksGrown(@WireName("right") RunRight runRight, List<DiskSpec> disks) implements VmInput {
         public DisksGrown {
             disks = List.copyOf(disks);
@@ -130,40 +138,37 @@ public sealed interface VmInput {
     record GuestPanicked(@WireName("right") RunRight runRight) implements VmInput {}
 
     /**
-     * The guest of one that leads in lockstep switched itself off; its QEMU stands, and waits to be
-     * ended.
+     * The guest of a lockstep primary powered itself off. Its QEMU stays paused until it is
+     * terminated.
      */
     @WireName("GuestSwitchedOff") record LockstepGuestPoweredOff(@WireName("right") RunRight runRight) implements VmInput {}
 
     /**
-     * How a guest does, as far as that is seen from outside. Nothing is to be done about it but to
-     * say so.
-     *
-     * @param problem is wrong with it, for people; empty: it is well
+     * The guest's health as observed from the host. It is only shown to users and triggers no
+     * recovery.
+     * @param problem a user-facing description; empty if the guest is healthy
      */
     @WireName("TroubleSeen") record GuestHealthReported(@WireName("right") RunRight runRight, @WireName("what") Optional<String> problem) implements VmInput {}
 
     /** A disk failed; the replica is paused and the guest has not seen the error. */
     record DiskFailed(@WireName("right") RunRight runRight, String disk, @WireName("why") String reason) implements VmInput {}
 
-    /**
-     * News of a VM on two servers, or on its way there. They name both, so that late ones are
-     * known.
-     */
+    /** A notification about a VM that runs on two servers or is syncing to a second server. */
     sealed interface PairNotification extends VmInput {}
 
-    /** The second one waits for the first. */
+    /** The secondary is waiting for the primary to connect. */
     record SecondaryReady(RunRight secondary, @WireName("at") PairAddress address) implements PairNotification {}
 
     /**
-     * @param percent of this stage
+     * The sync has made progress.
+     * @param percent the progress within this stage
      */
     @WireName("RaiseAdvanced") record SyncAdvanced(RunRight primary, RunRight secondary, SyncStage stage, int percent)
             implements PairNotification {}
 
     /**
-     * Both run in lockstep, as the first one sees it. From here on it goes on alone only when told
-     * so, whatever happens to its server's process.
+     * The primary reports that the sync is complete. From now on, it continues alone only when
+     * instructed to, even if its node process restarts.
      */
     @WireName("PairRaised") record SyncCompleted(RunRight primary, RunRight secondary, List<Timing> timings)
             implements PairNotification {
@@ -173,35 +178,35 @@ public sealed interface VmInput {
     }
 
     /**
-     * So does the second one, which was asked after {@link SyncCompleted}: its server has seen it in
-     * lockstep, and its disks count as whole there, whatever happens to that server's process.
+     * The secondary confirms that the sync is complete. It is asked only after {@link
+     * SyncCompleted}. Its server now treats its disk copies as complete, even if the node process
+     * restarts.
      */
     @WireName("LockstepSeen") record SyncConfirmed(RunRight primary, RunRight secondary) implements PairNotification {}
 
     /**
-     * The first one is an ordinary running replica again, and was never in lockstep with this
-     * second one.
+     * The primary is a standalone replica again, and never reached lockstep with this secondary.
      */
     @WireName("RaiseFailed") record SyncFailed(RunRight primary, RunRight secondary, @WireName("why") String reason) implements PairNotification {}
 
     /**
-     * The claimant does not hear its partner any more, or could not be raised with it; it is not an
-     * ordinary running replica, and its output may be closed, until it is told to go on alone.
+     * A replica (the claimant) lost contact with its peer or failed to sync with it, and asks to
+     * continue alone. Until the request is granted, the claimant stays paired, and its network
+     * output may be blocked.
      */
     @WireName("PartnerLost") record PeerLost(RunRight claimant, @WireName("partner") RunRight peer, @WireName("why") String reason) implements PairNotification {}
 
-    /** In lockstep: its QEMU lives, and it or its disk does not answer. */
+    /** A lockstep replica's QEMU process exists, but QEMU or its disk is not responding. */
     record ReplicaHung(@WireName("right") RunRight runRight, @WireName("why") String reason) implements PairNotification {}
 
     /**
-     * Before the secondary goes on as planned, both have passed a checkpoint, or that was not to be
-     * waited for any longer.
-     *
-     * @param userRequested for by a person; else the primary's server is to be empty
+     * A planned switchover can proceed, because the final checkpoint has completed or timed out.
+     * @param userRequested true if a user requested the switchover; false if the primary's server
+     * is being evacuated
      */
     record HandOver(RunRight primary, RunRight secondary, @WireName("asked") boolean userRequested) implements PairNotification {}
 
-    /** The winner is an ordinary running replica, alone and heard. */
+    /** The pair has split, and the winner now runs alone with its network output unblocked. */
     record SoloDone(RunRight winner, RunRight loser, List<Timing> timings) implements PairNotification {
         public SoloDone {
             timings = List.copyOf(timings);
@@ -209,15 +214,18 @@ public sealed interface VmInput {
     }
 
     /**
-     * The server that lends a guest its disks has all of it, too: the {@code primary}'s is paused
-     * and never goes on there.
+     * The guest has been fully migrated to the lender. The lender is the mirror whose disks the
+     * guest was already using. The guest is paused on the primary and never resumes there.
      */
     record GuestSent(RunRight primary, RunRight lender) implements PairNotification {}
 
-    /** A server tells that it runs this replica; it may be one that nobody wants any more. */
+    /** A server reports that it runs this replica, which may be obsolete. */
     record ReplicaSeen(@WireName("right") RunRight runRight) implements VmInput {}
 
-    /** The journal refuses this incarnation from here on; what runs there may still run. */
+    /**
+     * The cluster has declared this incarnation (generation) of the server failed, but its replicas
+     * may still be running.
+     */
     record ServerLost(ServerName server, Incarnation incarnation, List<Evidence> evidence)
             implements VmInput {
         public ServerLost {
@@ -225,50 +233,48 @@ public sealed interface VmInput {
         }
     }
 
-    /** Nothing of this incarnation or an older one runs any more. */
+    /** No replica of this incarnation or an older incarnation is running. */
     record FenceProved(ServerName server, Incarnation incarnation, FencingProof proof)
             implements VmInput {}
 
     /**
-     * The partner ended so long ago, on the waiter's own clock, that nobody lives by its word any
-     * more (safety.md 14).
+     * The last vouch of a terminated lockstep peer has expired, according to this entity's clock. A
+     * vouch permits the other replica to keep running for a while without a lease (safety.md 14).
      */
     @WireName("Outlived") record PeerVouchExpired(RunRight peer) implements VmInput {}
 
-    /** The pause after this epoch's failure is over. */
+    /** The replica with this epoch failed, and the delay before the restart has elapsed. */
     @WireName("BackOffOver") record BackOffElapsed(Epoch epoch) implements VmInput {}
 
-    /** It has left room to VMs of higher priority for long enough. */
+    /** The VM has waited long enough for higher-priority VMs to be placed first. */
     @WireName("Insist") record PriorityWaitElapsed(Epoch epoch) implements VmInput {}
 
-    /** The second one of this epoch was asked long ago whether it is in lockstep. */
+    /** The secondary with this epoch did not confirm the sync in time. */
     @WireName("RaiseOverdue") record SyncTimedOut(Epoch secondary) implements VmInput {}
 
-    /** Makes planned changes wait for a job that has just begun. */
+    /** Postpones planned changes to the VM until this disk job has finished. */
     record HoldDisks(DiskJob job) implements Request {}
 
-    /** Nothing has to wait for this job any longer. */
     @WireName("DiskJobOver") record DiskJobFinished(DiskJob job) implements VmInput {}
 
-    /** This replica has run long enough to forget earlier failures. */
+    /** The replica has run long enough for its failure count to be reset. */
     @WireName("Settled") record Stabilized(Epoch epoch) implements VmInput {}
 
-    /** Look again: the servers may have changed. */
+    /** Triggers a reevaluation, because the state of the servers may have changed. */
     record Tick() implements VmInput {}
 
+    /** The reason why a replica terminated. */
     enum Cause {
-        /** QEMU ended by itself or was killed. */
+        /** QEMU exited or was killed. */
         DIED,
-        /** The leash killed it because the lease ran out. */
+        /** The watchdog killed the replica because the lease expired. */
         LEASE,
-        /** The guest switched itself off. */
+        /** The guest powered itself off, and QEMU has exited. */
         POWERED_OFF,
-        /** Belay stopped it, as ordered. */
+        /** The server stopped the replica on command. */
         STOPPED
     }
 
-    /**
-     * @param tookMs milliseconds, measured where it was done
-     */
+    /** The duration of a step, measured on the server that performed it. */
     record Timing(@WireName("what") String step, long tookMs) {}
 }

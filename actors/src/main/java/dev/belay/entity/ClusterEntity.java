@@ -21,17 +21,19 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
 import org.apache.pekko.persistence.typed.javadsl.Effect;
 
 /**
- * Runs {@link ClusterStateMachine}, once in the cluster, on any voter. A monotonic timer counts the time of
- * a disarming. When the entity moves, the new node goes on with what it has counted itself since it
- * heard of the disarming. Only if no process is left that has counted does it go by its wall clock,
- * within the bounds of {@code Disarming.left}.
+ * The event-sourced actor for cluster-wide state. It executes {@link ClusterStateMachine}. There is
+ * a single instance, which can run on any voting node.
+ *
+ * <p>An operator can disarm the cluster, which suspends automatic failover for a set period. Every
+ * node counts that period down on its monotonic clock, and this entity uses the countdown of its
+ * current node. It falls back to the wall clock only if no node has a countdown. {@link
+ * DisarmPeriod#remaining} limits the result in that case.
  */
 public final class ClusterEntity
         extends StateMachineEntity<
                 ClusterEntity.Message, ClusterInput, ClusterEvent, ClusterState, ClusterAction> {
     public static final EntityTypeKey<Message> KEY = EntityTypeKey.create(Message.class, "cluster");
 
-    /** There is one cluster. */
     public static final String ID = "cluster";
 
     public sealed interface Message permits Request, AuditedRequest, ProposeLeaseTerms, TimerFired, SingletonEntity.Request {}
@@ -40,20 +42,28 @@ public final class ClusterEntity
     public record Request(ClusterInput.Request input, ActorRef<Reply<ClusterState>> replyTo)
             implements Message {}
 
-    /** The same, with who made it. */
+    /** A request together with the identity of the requester. */
     public record AuditedRequest(@WireName("by") RequestAudited audit, Request request) implements Message {}
 
-    /** From a server's entity: with these terms its node asks to be admitted. */
+    /**
+     * Proposes lease timing settings. A server's entity sends this message when the server requests
+     * admission to the cluster.
+     * @param replaceExisting whether the proposal should replace the cluster's existing lease terms
+     */
     public record ProposeLeaseTerms(LeaseTerms terms, @WireName("change") boolean replaceExisting, ActorRef<LeaseTermsAgreed> replyTo)
             implements Message {}
 
-    /** The cluster's terms. */
+    /**
+     * The reply to {@link ProposeLeaseTerms}, containing the lease terms in effect for the cluster.
+     */
     public record LeaseTermsAgreed(LeaseTerms terms) {}
 
-    /** An input that this entity sends to itself when a time is over. */
+    /** An input that this entity has scheduled for itself. */
     record TimerFired(ClusterInput input) implements Message {}
 
-    /** A process that has just started hears within this time what the others have counted. */
+    /**
+     * The maximum time that a newly started process needs to obtain the countdown from other nodes.
+     */
     private static final Duration COUNTDOWN_SYNC_TIME = Duration.ofSeconds(10);
 
     private static final Duration EXPIRY_TOLERANCE = Duration.ofSeconds(1);
@@ -61,8 +71,9 @@ public final class ClusterEntity
     private final LongFunction<Optional<Duration>> remainingDisarmTime;
 
     /**
-     * @param remainingDisarmTime what is left of the disarming of this number, as this node has counted; empty:
-     *     it does not know
+     * Creates the entity's behavior.
+     * @param remainingDisarmTime returns the time left on this node's countdown for the disarm
+     * period with the given number, or empty if unknown
      */
     public static Behavior<Message> create(String id, LongFunction<Optional<Duration>> remainingDisarmTime) {
         return supervised(entityContext -> new ClusterEntity(entityContext, id, remainingDisarmTime));
@@ -115,7 +126,8 @@ public final class ClusterEntity
                             && remainingDisarmTime.apply(disarmNumber)
                                     .filter(remaining -> remaining.compareTo(EXPIRY_TOLERANCE) > 0)
                                     .isPresent() -> {
-                // This node has heard meanwhile that more time is left, and waits for the rest.
+                // After the timer was set, this node received a countdown with more time left.
+                // Reschedule the timer.
                 dispatchPending(state);
                 yield Effect().none();
             }
@@ -136,8 +148,8 @@ public final class ClusterEntity
     }
 
     /**
-     * What is left by this node's wall clock, but always enough to hear from nodes that have
-     * counted.
+     * Returns the remaining time according to this node's wall clock. The result has a lower bound,
+     * which leaves time to obtain the countdown from other nodes.
      */
     private static Duration remainingByWallClock(DisarmPeriod period) {
         var remaining = period.remaining(Instant.now());

@@ -3,14 +3,14 @@ package dev.belay.entity;
 import dev.belay.decision.Decision;
 import java.util.function.Function;
 
-/** What an entity answers to whoever asked it for something. */
+/** The reply of an entity (an event-sourced actor) to a request. */
 public sealed interface Reply<S> {
-    /** What was asked for is stored, or was so already. */
+    /** The requested change has been persisted or was already in effect. */
     record Done<S>(S state) implements Reply<S> {}
 
     record Refused<S>(Decision.Reason reason, String message) implements Reply<S> {}
 
-    /** Transforms the state, and passes a refusal on. */
+    /** Transforms the state of a successful reply. A refusal is returned unchanged. */
     default <T> Reply<T> map(Function<S, T> transform) {
         return switch (this) {
             case Done<S>(var state) -> new Done<>(transform.apply(state));
@@ -18,7 +18,7 @@ public sealed interface Reply<S> {
         };
     }
 
-    /** Refuses a request that the current state does not allow. */
+    /** Returns a refusal for a request that conflicts with the current state. */
     static <S> Reply<S> conflict(String message) {
         return new Refused<>(Decision.Reason.CONFLICT, message);
     }

@@ -13,12 +13,14 @@ import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
 import org.apache.pekko.persistence.typed.javadsl.Effect;
 
-/** Runs the rules of a {@link Singleton}, on any voter. */
+/**
+ * The event-sourced actor for a {@link Singleton}, which is a piece of cluster-wide state. The
+ * actor can run on any voting node.
+ */
 public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, I, E, S, Void> {
     /**
-     * The sender waits for the outcome.
-     *
-     * @param audit who made the request; empty: Belay itself
+     * A request whose outcome is sent to {@code replyTo}.
+     * @param audit identifies the requester; empty for Belay's internal requests
      */
     public record Request<I, S>(I input, @WireName("by") Optional<RequestAudited> audit, ActorRef<Reply<S>> replyTo)
             implements Message {}
@@ -59,7 +61,7 @@ public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, 
     }
 
     @Override
-    @SuppressWarnings("unchecked") // Senders address an entity by its typed Singleton.
+    @SuppressWarnings("unchecked") // Senders address this entity through its Singleton, which fixes I and S.
     protected Effect<Object, S> onMessage(S state, Message message) {
         if (!(message instanceof Request<?, ?>)) {
             return Effect().unhandled();
@@ -74,7 +76,7 @@ public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, 
     }
 
     @Override
-    @SuppressWarnings("unchecked") // The class is checked.
+    @SuppressWarnings("unchecked") // The cast is guarded by isInstance.
     protected String summarize(Object value) {
         return singleton.emptyState().getClass().isInstance(value)
                 ? singleton.summary().apply((S) value)

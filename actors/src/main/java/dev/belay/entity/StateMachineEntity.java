@@ -28,16 +28,16 @@ import org.apache.pekko.persistence.typed.javadsl.RetentionCriteria;
 import org.apache.pekko.persistence.typed.javadsl.SignalHandler;
 
 /**
- * Event-sourced shell around a pure decision core: persists the core's events, then dispatches its
- * actions. It contains no rules of its own. Only the cluster log survives a crash; in-flight
- * actions are derived from the state and resent. If a write fails or is rejected, the entity stops
- * and replays.
- *
- * @param <M> actor messages
- * @param <I> core inputs
- * @param <E> core events
- * @param <S> core state
- * @param <A> core actions
+ * Base class for an entity: an event-sourced actor that runs a pure state machine. The entity
+ * persists the state machine's events and then dispatches its actions (side effects). It contains
+ * no rules of its own. Only the journal survives a crash, so pending actions are derived from the
+ * recovered state and resent. If a write fails or is rejected, the entity restarts and replays its
+ * events.
+ * @param <M> the actor's message type
+ * @param <I> the state machine's input type
+ * @param <E> the event type
+ * @param <S> the state type
+ * @param <A> the action type
  */
 public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBehavior<M, Object, S> {
     private static final int EVENTS_PER_SNAPSHOT = 200;
@@ -46,12 +46,9 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     private final TimerScheduler<M> timers;
     private final String name;
 
-    /** Who made the request being processed; empty for internal input. */
+    /** The audit record of the request being processed, or empty for internal input. */
     private Optional<RequestAudited> currentAudit = Optional.empty();
 
-    /**
-     * @param entityType the entity type, which is the first part of the persistence ID
-     */
     protected StateMachineEntity(EntityContext<M> entityContext, String entityType, String id) {
         super(PersistenceId.of(entityType, id), backoffStrategy());
         this.context = entityContext.context();
@@ -59,7 +56,6 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
         this.name = entityType + " " + id;
     }
 
-    /** The actor facilities that an entity needs. */
     public record EntityContext<M>(ActorContext<M> context, TimerScheduler<M> timers) {}
 
     /** Wraps the entity so that it restarts with backoff on failure. */
@@ -106,10 +102,13 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
      */
     protected void onDispatched(List<A> actions, Duration elapsed) {}
 
-    /** Called when this instance stops. Its successor replays the cluster log, on any node. */
+    /**
+     * Called when this instance stops. The next instance may start on any node, and recovers its
+     * state from the journal.
+     */
     protected void onStop() {}
 
-    /** Whether this input is too frequent to log when it is ignored. */
+    /** Returns whether the input arrives so often that ignoring it should not be logged. */
     protected boolean isRoutine(I input) {
         return false;
     }
@@ -126,7 +125,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
         return (state, event) -> event instanceof RequestAudited ? state : apply(state, castEvent(event));
     }
 
-    @SuppressWarnings("unchecked") // An entity persists no other event type.
+    @SuppressWarnings("unchecked") // Apart from RequestAudited, the entity persists only events of type E.
     private E castEvent(Object event) {
         return (E) event;
     }
@@ -153,11 +152,10 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     }
 
     /**
-     * Replays if another instance of this entity has persisted events, leaving this one stale.
-     * Normally a rejected write triggers the replay, but an idle entity never writes and would
-     * never notice.
-     *
-     * @param latestSequenceNr the sequence number of this entity's latest event that the node has read
+     * Forces a replay if another instance of this entity has persisted newer events. Normally a
+     * rejected write triggers the replay, but an idle entity never writes and would stay stale.
+     * @param latestSequenceNr the highest sequence number that this node has read from the journal
+     * for this entity
      */
     protected final void replayIfBehind(long latestSequenceNr) {
         long localSequenceNr = lastSequenceNumber(context);
@@ -173,10 +171,9 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     }
 
     /**
-     * Processes a request and persists its author atomically with the resulting events.
-     *
-     * @param audit the author; empty for Belay's own requests
-     * @param handler evaluated before this method returns
+     * Runs a request handler synchronously, and persists the audit record atomically with the
+     * resulting events.
+     * @param audit identifies the requester; empty for Belay's internal requests
      */
     protected final Effect<Object, S> onBehalfOf(
             Optional<RequestAudited> audit, Supplier<Effect<Object, S>> handler) {
@@ -244,8 +241,9 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     }
 
     /**
-     * @param startedAt when processing of the input began
-     * @param finalStep runs after everything else, even on failure
+     * Persists the events and then dispatches the actions.
+     * @param finalStep runs last once the events are persisted, even if a dispatch or callback
+     * throws
      */
     private Effect<Object, S> persistAndDispatch(
             List<E> events, List<A> actions, TimeMark startedAt, Consumer<S> onSuccess, Runnable finalStep) {

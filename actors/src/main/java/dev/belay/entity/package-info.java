@@ -1,4 +1,4 @@
-/** The event-sourcing shell shared by all entities. */
+/** The base class of all event-sourced entities, and the entities for cluster-wide state. */
 @NullMarked
 package dev.belay.entity;
 

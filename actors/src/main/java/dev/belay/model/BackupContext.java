@@ -3,14 +3,15 @@ package dev.belay.model;
 import java.util.List;
 
 /**
- * What the journal knows about a VM and the target directory of its next backup.
- *
- * @param vmId tells this VM from earlier ones of the same name
- * @param images files from which its disks were created; they show which backup it was restored
- *     from
- * @param recorded names of backups in the target that the journal lists for this series, oldest
- *     first
- * @param previous each server's latest backup in the target, of any VM, oldest first
+ * What the cluster's event journal records about a VM and about the target directory of the VM's
+ * next backup.
+ * @param vmId distinguishes this VM from earlier VMs with the same name
+ * @param images the source files of the VM's disks. If the VM was restored from a backup, they
+ * identify that backup
+ * @param recorded the names of the VM's recorded backups with the same target and series, oldest
+ * first
+ * @param previous the latest backup that each server wrote to the target, regardless of the VM,
+ * oldest first
  */
 public record BackupContext(
         String clusterId,

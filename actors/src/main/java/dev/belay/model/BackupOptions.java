@@ -3,12 +3,12 @@ package dev.belay.model;
 import java.util.Optional;
 
 /**
- * What the user chose for a backup.
- *
- * @param series retention counts each series separately
- * @param acceptMount whether the target may be on another file system than last time
- * @param full whether to begin a new chain
- * @param snapshot the name of a snapshot
+ * The options of a backup request.
+ * @param series the group that the backup belongs to; each series has its own retention limit
+ * @param acceptMount whether to proceed even if the backup directory's file system has changed
+ * since the previous backup
+ * @param full whether to take a full backup instead of an incremental backup
+ * @param snapshot the snapshot's name, if the backup is a snapshot
  */
 public record BackupOptions(
         String series, boolean acceptMount, boolean full, Optional<String> snapshot) {

@@ -8,14 +8,20 @@ import java.util.stream.Stream;
 public final class BootOrder {
     private BootOrder() {}
 
-    /** Returns the stored order, or else the first disk. It may name a detached disk. */
+    /**
+     * Returns the device names in the configured boot order, or only the first disk if no order is
+     * configured. The result may include a detached disk.
+     */
     public static List<String> names(VmSpec spec) {
         return spec.bootOrder().isEmpty()
                 ? Slots.disks(spec).limit(1).map(Slots.Device::id).toList()
                 : spec.bootOrder();
     }
 
-    /** Returns the named devices and then the other CD drives; none if the VM boots a kernel. */
+    /**
+     * Returns the devices in the boot order, followed by the remaining CD drives. The list is empty
+     * if the VM boots a kernel directly.
+     */
     public static List<Slots.Device> devices(VmSpec spec) {
         var listedDevices = names(spec).stream().flatMap(name -> devicesNamed(spec, name));
         return spec.boot().isPresent()
@@ -39,7 +45,7 @@ public final class BootOrder {
         return devicesNamed(spec, name).findAny().isPresent();
     }
 
-    /** Returns whether a CD drive has this name, and no disk does. */
+    /** Returns whether the name belongs to a CD drive and not also to a disk. */
     public static boolean isCdrom(VmSpec spec, String name) {
         return isAttached(spec, name)
                 && Slots.disks(spec).noneMatch(disk -> disk.id().equals(name));

@@ -3,7 +3,7 @@ package dev.belay.model;
 import java.util.List;
 import java.util.Locale;
 
-/** How many bytes of a job are done. */
+/** The progress of a job, in bytes. */
 public record ByteCount(long done, long total) {
     private static final List<String> UNITS = List.of("KiB", "MiB", "GiB", "TiB");
 
@@ -11,7 +11,9 @@ public record ByteCount(long done, long total) {
         return total <= 0 ? 0 : Math.clamp(100 * done / total, 0, 100);
     }
 
-    /** Returns a text such as "512.0 MiB of 20.0 GiB". A total of 0 is unknown. */
+    /**
+     * Returns a text such as "512.0 MiB of 20.0 GiB". A total of 0 means unknown and is omitted.
+     */
     public String text() {
         return total == 0 ? formatSize(done) : formatSize(done) + " of " + formatSize(total);
     }
@@ -19,7 +21,8 @@ public record ByteCount(long done, long total) {
     private static String formatSize(long bytes) {
         double amount = bytes / 1024.0;
         int unit = 0;
-        // Four digits keep the progress of a large disk visible.
+        // Allow up to four digits before switching to a larger unit, so that the progress of a
+        // large disk stays visible.
         for (; amount >= 10_000 && unit < UNITS.size() - 1; unit++) {
             amount /= 1024;
         }

@@ -3,10 +3,9 @@ package dev.belay.model;
 import java.util.Optional;
 
 /**
- * One CD drive. Several VMs may have the same medium in theirs.
- *
- * @param name unique among the VM's drives, letters, digits and '-'
- * @param image absolute path of the medium, the same on each server, or the {@link
- *     ClusterImage#reference} of one of the cluster; empty: there is none in it
+ * A VM's CD drive. Several VMs may use the same ISO.
+ * @param name unique among the VM's drives; consists of letters, digits and '-'
+ * @param image the ISO's absolute path, which is the same on every server, or a {@link
+ * ClusterImage#reference}; empty if no ISO is inserted
  */
 public record CdromSpec(String name, Optional<String> image) {}

@@ -4,13 +4,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What the program cloud-init does in a guest at its first start.
- *
- * @param hostname empty: the VM's name
- * @param sshKeys may log in; each as in a {@code .pub} file
- * @param userData in cloud-init's own words, or a script
- * @param instance what cloud-init knows the guest by, and does all this once for; empty: the VM's
- *     name
+ * The configuration that cloud-init applies at a guest's first boot.
+ * @param hostname defaults to the VM's name
+ * @param sshKeys the authorized keys, each in the format of a {@code .pub} file
+ * @param userData a cloud-config document or a script
+ * @param instance the instance ID; cloud-init runs once per ID. Defaults to the VM's name
  */
 public record CloudInit(
         Optional<String> hostname,
@@ -21,7 +19,10 @@ public record CloudInit(
         sshKeys = List.copyOf(sshKeys);
     }
 
-    /** For a VM whose disks have been started by one of another name. */
+    /**
+     * Returns a copy whose instance ID defaults to the name under which the VM first booted. This
+     * keeps cloud-init from running again when the VM has a new name.
+     */
     public CloudInit withDefaultInstanceId(VmName originalName) {
         return new CloudInit(
                 hostname, sshKeys, userData, instance.or(() -> Optional.of(originalName.value())));

@@ -5,13 +5,12 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * What cloud-init is told about the guest's network. Users write these fields inside {@code
+ * The guest's network configuration for cloud-init. Users write these fields inside {@code
  * cloudInit}.
- *
- * @param refreshNetwork whether it configures the network at every boot, and so follows a new MAC
- *     address. Empty for a VM created before this existed, and in a request that leaves it open
- * @param networkConfig in cloud-init's own format
- * @param address of the first NIC, with its prefix length
+ * @param refreshNetwork whether cloud-init configures the network at every boot, and so picks up a
+ * new MAC address. Empty if the VM predates this setting or a request omits it
+ * @param networkConfig a network configuration in cloud-init's own format
+ * @param address the first NIC's address, with its prefix length
  */
 public record CloudNetwork(
         Optional<Boolean> refreshNetwork,
@@ -42,7 +41,7 @@ public record CloudNetwork(
         return address.map(cidr -> cidr.replaceFirst("/.*", ""));
     }
 
-    /** Whether {@code networkConfig} mentions IPv6 and nothing of IPv4. */
+    /** Returns whether {@code networkConfig} has IPv6 settings but no IPv4 settings. */
     public boolean configuresOnlyIpv6() {
         return networkConfig
                 .filter(IPV6_SETTING.asPredicate().and(IPV4_SETTING.asPredicate().negate()))

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The flags that a VM can add to its CPU model, by QEMU's names. None of them prevents live
- * migration. Each VM stores its own, so these lists may grow.
+ * The QEMU flags that a VM can add to its CPU model. None of them prevents live migration. Each VM
+ * stores its own flags, so extending these lists does not affect existing VMs.
  */
 public final class CpuFlags {
     /** PCID and INVPCID keep the Meltdown mitigation cheap. */
@@ -17,7 +17,9 @@ public final class CpuFlags {
     private static final List<String> AMD_MITIGATIONS =
             List.of("ibpb", "ibrs", "amd-stibp", "amd-ssbd", "virt-ssbd");
 
-    /** The enlightenments beyond the four that every Windows VM has. */
+    /**
+     * The Hyper-V enlightenments (paravirtual features) beyond the four that every Windows VM has.
+     */
     public static final List<String> HYPER_V =
             List.of("hv-vpindex", "hv-runtime", "hv-tlbflush", "hv-ipi", "hv-synic", "hv-stimer");
 
@@ -29,16 +31,17 @@ public final class CpuFlags {
 
     private CpuFlags() {}
 
-    /** Returns the flags that guests need against speculative execution attacks. */
+    /** Returns the flags that protect guests against speculative execution attacks. */
     public static List<String> mitigations(String vendor) {
         return vendor.equals("GenuineIntel") ? INTEL_MITIGATIONS : AMD_MITIGATIONS;
     }
 
+    /** Returns whether Belay may add the flag without an explicit request. */
     public static boolean isAutomatic(String flag) {
         return !OPT_IN.contains(flag);
     }
 
-    /** Adds the flags that QEMU requires for these, and puts all in a fixed order. */
+    /** Returns the given flags plus the flags that QEMU requires for them, in a fixed order. */
     public static List<String> withDependencies(Collection<String> flags) {
         var result = new HashSet<>(flags);
         if (result.contains("hv-stimer")) {

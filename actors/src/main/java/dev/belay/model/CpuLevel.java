@@ -7,12 +7,16 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The x86-64 microarchitecture levels, as features on top of QEMU's qemu64. A named model would
- * exclude servers of the other vendor. Running VMs depend on these lists, so they never change.
+ * The x86-64 microarchitecture levels, defined as features that are added to QEMU's generic qemu64
+ * model. A specific Intel or AMD model would not run on the other vendor's CPUs. Running VMs depend
+ * on these feature lists, so the lists must never change.
  */
 public enum CpuLevel {
     V2("ssse3 sse4.1 sse4.2 popcnt aes pclmulqdq"),
-    /** Every CPU with AVX2 has xsaveopt. Under emulation, Linux hangs at boot without it. */
+    /**
+     * Also includes xsaveopt, because Linux hangs at boot without it under emulation. Every CPU
+     * with AVX2 supports it.
+     */
     V3("avx avx2 bmi1 bmi2 f16c fma abm movbe xsave xsaveopt");
 
     private final String addedFeatures;

@@ -1,6 +1,6 @@
 package dev.belay.model;
 
-/** What the user wants of a VM. */
+/** The power state that the user has requested for a VM. */
 public enum DesiredState {
     RUNNING,
     STOPPED

@@ -1,12 +1,12 @@
 package dev.belay.model;
 
-/** How a guest sees a disk. */
+/** The interface through which a disk is presented to the guest. */
 public enum DiskBus {
     VIRTIO,
-    /** For guests that do not know virtio, or not yet. */
+    /** For guests that have no virtio driver. */
     SATA,
-    /** The guest sees no disk, but the flash memory in which UEFI keeps its variables. */
+    /** Not visible as a disk: backs the flash memory that stores the UEFI variables. */
     FLASH,
-    /** No device: the disk stores the state of the TPM. */
+    /** Not visible as a disk: stores the state of the TPM. */
     TPM
 }

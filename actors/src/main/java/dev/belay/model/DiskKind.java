@@ -1,26 +1,29 @@
 package dev.belay.model;
 
-/** Where a disk's bytes live, and so where its VM can run. */
+/** Where a disk's data is stored, which determines where its VM can run. */
 public enum DiskKind {
     /**
-     * One file that several servers see, over NFS for example. The storage needs locks (safety.md
-     * 21).
+     * A file that several servers can access, for example over NFS. The storage must support
+     * locking (safety.md 21).
      */
     SHARED,
     /**
-     * A fresh overlay of an image at each start, or an empty disk; what the guest writes is lost at
-     * a restart.
+     * An empty disk or an overlay on an image, recreated at each start. The guest's writes are lost
+     * on restart.
      */
     EPHEMERAL,
-    /** A file on one server: it pins the VM to that server. */
+    /** A file on a single server. The VM can run only on that server. */
     LOCAL,
     /**
-     * A file on each server that has the VM or its mirror; Belay keeps them alike. The VM starts
-     * only where the newest bytes are.
+     * A file on the VM's server. Belay replicates the file to a second server, and starts the VM
+     * only where the copy is up to date.
      */
     MIRRORED;
 
-    /** Whether Belay makes the disk, at a start. The others exist before their VM does. */
+    /**
+     * Returns whether Belay creates the disk when the VM starts. Other kinds of disk must exist
+     * before the VM is created.
+     */
     public boolean isMade() {
         return this == EPHEMERAL || this == MIRRORED;
     }

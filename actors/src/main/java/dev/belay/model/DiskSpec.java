@@ -3,19 +3,19 @@ package dev.belay.model;
 import java.util.Optional;
 
 /**
- * One disk.
- *
- * @param name unique in the VM, letters, digits and '-'
- * @param path absolute path of the file (SHARED, LOCAL) or of the image that it begins as
- *     (EPHEMERAL, MIRRORED; may be absent). That may be the {@link ClusterImage#reference} of one
- *     of the cluster, too
- * @param format that of the file at path: {@code raw} or {@code qcow2}. It may be empty in a user's
- *     request, until a server has looked at the file; once the VM exists, it stays as it is
- * @param sizeMiB least size of an EPHEMERAL or MIRRORED disk; 0: as large as the image or file
- * @param readOnly the guest cannot write it, so that several VMs may have it; SHARED and LOCAL only
- * @param bus how the guest sees it
- * @param fastPath QEMU opens the local file itself, bypassing the storage daemon
- * @param preallocate TRIM frees no space, and each copy of a MIRRORED disk reserves its full size
+ * The specification of a VM's disk.
+ * @param name unique within the VM; consists of letters, digits and '-'
+ * @param path the absolute path of the disk file (SHARED, LOCAL) or of the optional base image
+ * (EPHEMERAL, MIRRORED). A base image may also be a {@link ClusterImage#reference}
+ * @param format the format of the file at {@code path}: {@code raw} or {@code qcow2}. It may be
+ * empty in a request until a server has inspected the file, and is fixed once the VM exists
+ * @param sizeMiB the minimum size of an EPHEMERAL or MIRRORED disk, or 0 for the size of the image
+ * or file
+ * @param readOnly whether writes are forbidden, so that several VMs can share the disk; SHARED and
+ * LOCAL only
+ * @param fastPath whether QEMU opens the local file itself, bypassing the storage daemon
+ * @param preallocate if true, TRIM frees no space, and each copy of a MIRRORED disk reserves its
+ * full size
  */
 public record DiskSpec(
         String name,
@@ -28,8 +28,9 @@ public record DiskSpec(
         boolean fastPath,
         boolean preallocate) {
     /**
-     * The flash memory of a VM with Secure Boot. As a mirrored disk it is copied, saved and kept
-     * with the others. Without an image it begins as the one that came with its server's UEFI.
+     * The flash memory of a VM with Secure Boot. It is a mirrored disk, so it is replicated, backed
+     * up and retained with the other disks. Without a base image, it is initialized from the
+     * template that ships with the server's UEFI firmware.
      */
     public static final DiskSpec UEFI_VARIABLES =
             new DiskSpec(
@@ -41,17 +42,20 @@ public record DiskSpec(
                     false,
                     DiskBus.FLASH);
 
-    /** The state of a TPM. As a mirrored disk it is replicated and backed up with the others. */
+    /**
+     * The state of a TPM. It is a mirrored disk, so it is replicated and backed up with the other
+     * disks.
+     */
     public static final DiskSpec TPM_STATE =
             new DiskSpec(
                     "tpm-state", DiskKind.MIRRORED, Optional.empty(), "raw", 1, false, DiskBus.TPM);
 
-    /** A disk that the guest can write. */
+    /** Creates a writable virtio disk. */
     public DiskSpec(String name, DiskKind kind, Optional<String> path, String format, int sizeMiB) {
         this(name, kind, path, format, sizeMiB, false);
     }
 
-    /** A disk as the guest usually sees it. */
+    /** Creates a virtio disk. */
     public DiskSpec(
             String name,
             DiskKind kind,
@@ -62,7 +66,7 @@ public record DiskSpec(
         this(name, kind, path, format, sizeMiB, readOnly, DiskBus.VIRTIO);
     }
 
-    /** A thin disk on the default path. */
+    /** Creates a thin-provisioned disk that is accessed through the storage daemon. */
     public DiskSpec(
             String name,
             DiskKind kind,
@@ -82,7 +86,7 @@ public record DiskSpec(
         return new DiskSpec(name, kind, path, format, sizeMiB, readOnly, bus, fastPath, enabled);
     }
 
-    /** Whether the guest writes into the file at {@code path} itself. */
+    /** Returns whether the guest writes directly to the file at {@code path}. */
     public boolean writesToPath() {
         return !kind.isMade() && !readOnly;
     }
@@ -95,7 +99,10 @@ public record DiskSpec(
         return bus == DiskBus.TPM;
     }
 
-    /** Whether Belay added the disk to store firmware state, so that the guest sees no disk. */
+    /**
+     * Returns whether Belay added the disk to store firmware state. The guest does not see it as a
+     * disk.
+     */
     public boolean isInternal() {
         return isFlash() || isTpm();
     }

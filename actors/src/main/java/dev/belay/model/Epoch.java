@@ -1,6 +1,10 @@
 package dev.belay.model;
 
-/** Grows by one whenever a VM's right to run moves; never reused. Zero: never ran. */
+/**
+ * The sequence number of a {@link RunRight}, the permission for one server to run a VM. Each new
+ * run right of a VM gets the next number, and numbers are never reused. Zero means that the VM has
+ * never run.
+ */
 public record Epoch(long value) {
     public static final Epoch NONE = new Epoch(0);
 

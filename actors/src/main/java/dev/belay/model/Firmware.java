@@ -1,6 +1,6 @@
 package dev.belay.model;
 
-/** What starts a guest's system. */
+/** The firmware that boots a guest. */
 public enum Firmware {
     BIOS,
     UEFI,

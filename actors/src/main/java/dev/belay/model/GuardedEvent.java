@@ -2,7 +2,7 @@ package dev.belay.model;
 
 import java.util.List;
 
-/** An event whose claims the journal checks before it stores it. */
+/** An event with preconditions that the journal checks before storing it. */
 public interface GuardedEvent {
     List<JournalGuard> guards();
 }

@@ -2,13 +2,14 @@ package dev.belay.model;
 
 import java.time.Duration;
 
-/** What a guest is, as far as its devices and its clock depend on that. */
+/** The guest's operating system family, which affects its devices and its clock. */
 public enum GuestOs {
     LINUX,
     WINDOWS;
 
     /**
-     * How long its agent may take to freeze the file systems. Windows waits for all VSS writers.
+     * Returns how long the guest agent may take to freeze the file systems. Windows needs longer,
+     * because it waits for applications to flush their data (Volume Shadow Copy).
      */
     public Duration freezeTimeout() {
         return Duration.ofSeconds(this == WINDOWS ? 60 : 4);

@@ -6,16 +6,16 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Virtual hardware that is chosen when a VM is created. In a request, an empty component leaves the
- * choice to Belay, and text may be {@link #AUTO} or {@link #NONE}. In a stored VM, an empty
- * component means that the VM does not have it.
- *
- * @param cpu a {@link CpuLevel}, {@code host} or a QEMU model; empty: the server's setting
- * @param uuid the SMBIOS UUID, to which licenses are tied
+ * Virtual hardware that is chosen when a VM is created. In a request, an empty value leaves the
+ * choice to Belay, and a string may be {@link #AUTO} or {@link #NONE}. In a stored VM, an empty
+ * value means that the VM does not have that feature.
+ * @param cpu a {@link CpuLevel}, {@code host} or a QEMU model; if empty, the server's setting
+ * applies
+ * @param uuid the SMBIOS UUID, to which software licenses are tied
  * @param rng whether the guest has a random number device
  * @param tpm whether the guest has a TPM 2.0. See {@link VmSpec#withResolvedHardware}
- * @param generationId tells Windows, by changing, that its disks were rolled back
- * @param timeZone the zone of a Windows guest's hardware clock; empty: the server's
+ * @param generationId an ID that changes to notify Windows that its disks were rolled back
+ * @param timeZone the zone of a Windows guest's hardware clock; if empty, the server's zone applies
  * @param cpuFlags see {@link CpuFlags}. A request may include {@link #AUTO}
  */
 @RecordBuilder
@@ -31,7 +31,7 @@ public record Hardware(
     public static final String AUTO = "auto";
     public static final String NONE = "none";
 
-    /** The hardware of VMs from 0.2.0 and earlier. */
+    /** The hardware of VMs that were created by Belay 0.2.0 or earlier. */
     public static final Hardware LEGACY =
             new Hardware(
                     Optional.empty(),
@@ -46,7 +46,7 @@ public record Hardware(
         return cpuFlags.orElse(List.of());
     }
 
-    /** Sets the CPU flags in their stored form. */
+    /** Returns a copy with the given CPU flags and the flags that they depend on. */
     public Hardware withFlags(List<String> flags) {
         return withCpuFlags(Optional.of(CpuFlags.withDependencies(flags)).filter(allFlags -> !allFlags.isEmpty()));
     }
@@ -60,14 +60,14 @@ public record Hardware(
     }
 
     /**
-     * Turns a request into what is stored.
-     *
-     * @param base supplies what the request omits
-     * @param generated supplies what is {@link #AUTO} and missing in {@code base}
+     * Returns the hardware to store for this request.
+     * @param base supplies the values that the request omits
+     * @param generated supplies a value if the request says {@link #AUTO} and {@code base} has none
      */
     public Hardware resolve(Hardware base, Hardware generated) {
         return new Hardware(
-                        // A level stays, so that a server that is down does not lower it.
+                        // Keep an existing CPU level. A newly generated level could be lower while
+                        // a server is down.
                         resolveValue(
                                 cpu,
                                 base.cpu
@@ -94,7 +94,10 @@ public record Hardware(
                 .toList();
     }
 
-    /** Returns a request for exactly this hardware, without the defaults for new VMs. */
+    /**
+     * Returns a request for exactly this hardware. Absent features are explicitly disabled, so that
+     * the defaults for new VMs do not apply.
+     */
     public Hardware withoutDefaults() {
         return new Hardware(
                 cpu.or(() -> Optional.of(NONE)),

@@ -3,11 +3,11 @@ package dev.belay.model;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** What the name of a disk's file tells of its format. */
+/** Infers the format of a disk image from its file name. */
 public final class ImageNames {
     private ImageNames() {}
 
-    /** The format that the name tells; empty where it may be either, as with {@code .img}. */
+    /** Returns the format, or empty if the name is ambiguous, as with {@code .img}. */
     public static Optional<String> format(String path) {
         if (path.startsWith("/dev/") || Stream.of(".raw", ".iso").anyMatch(path::endsWith)) {
             return Optional.of("raw");

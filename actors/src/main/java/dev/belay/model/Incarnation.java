@@ -1,8 +1,9 @@
 package dev.belay.model;
 
 /**
- * A server's life as the journal counts it: kept over a restart of the node's JVM, one more after a
- * reboot or a fencing. Zero: never admitted.
+ * A server's generation number, as recorded in the cluster's event journal. It increases after a
+ * reboot or fencing, but not when only the JVM restarts. Zero means that the server was never
+ * admitted to the cluster.
  */
 public record Incarnation(long value) {
     public static final Incarnation NONE = new Incarnation(0);

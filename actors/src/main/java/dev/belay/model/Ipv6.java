@@ -1,8 +1,12 @@
 package dev.belay.model;
 
-/** What happens to a NIC's outgoing IPv6 packets in lockstep, which compares only IPv4. */
+/**
+ * What happens to a NIC's outgoing IPv6 packets while the VM runs on two servers in lockstep. A
+ * packet is normally released once both copies of the VM have sent it, but QEMU can compare only
+ * IPv4 packets.
+ */
 public enum Ipv6 {
     DROPPED,
-    /** Each packet waits for the next checkpoint. */
+    /** Each packet waits for the next checkpoint, which synchronizes the two copies. */
     HELD
 }

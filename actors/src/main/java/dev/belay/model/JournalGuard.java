@@ -1,9 +1,10 @@
 package dev.belay.model;
 
 /**
- * What an event claims about servers, checked by the journal's replicated state machine in the same
- * step that stores the event (safety.md 3): a check across persistence ids that no single entity
- * can make.
+ * Accompanies an event to check or change a server's status. The journal (the cluster's replicated
+ * event log) applies the guard and stores the event in one atomic step (safety.md 3). One entity's
+ * event can thus depend on another entity's state. Each guard is named after what its event does to
+ * a server's {@link Incarnation}.
  */
 public sealed interface JournalGuard {
     ServerName server();
@@ -17,29 +18,33 @@ public sealed interface JournalGuard {
     }
 
     /**
-     * Refused unless {@code incarnation} is the server's newest admitted one, and neither doubted
-     * nor fenced.
+     * Accompanies the grant of a {@link RunRight}. Accepted only if {@code incarnation} is the
+     * server's latest and is neither suspect nor fenced.
      */
     record Grants(ServerName server, Incarnation incarnation) implements JournalGuard {}
 
     /**
-     * From now on this is the server's newest incarnation, and it is not fenced. Refused unless it
-     * is newer than the last.
+     * Records the incarnation as the server's latest, and as not fenced. Rejected unless it is
+     * newer than the previous incarnation.
      */
     record Admits(ServerName server, Incarnation incarnation) implements JournalGuard {}
 
     /**
-     * No right and no lease for this incarnation until {@link Trusts}. Refused unless it is the
-     * server's newest admitted one and is not fenced.
+     * Marks the incarnation as suspected of having failed. It gets no leases or run rights until a
+     * {@link Trusts} guard is stored. Accepted only if the incarnation is the server's latest and
+     * is not fenced.
      */
     @WireName("Doubts") record Suspects(ServerName server, Incarnation incarnation) implements JournalGuard {}
 
     /**
-     * Ends the doubt: this incarnation may have rights and leases again. Refused as {@link Suspects}
-     * is.
+     * Allows a suspect incarnation to receive leases and run rights again. Accepted under the same
+     * conditions as {@link Suspects}.
      */
     record Trusts(ServerName server, Incarnation incarnation) implements JournalGuard {}
 
-    /** No right and no lease for this incarnation or an older one from here on. Never refused. */
+    /**
+     * Permanently denies leases and run rights to this incarnation and all older incarnations.
+     * Never rejected.
+     */
     record Fences(ServerName server, Incarnation incarnation) implements JournalGuard {}
 }

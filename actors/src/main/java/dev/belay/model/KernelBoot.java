@@ -1,7 +1,7 @@
 package dev.belay.model;
 
 /**
- * Direct boot of a Linux kernel; absolute paths on the server. Without it a VM boots from its first
- * disk.
+ * Settings for booting a Linux kernel directly instead of from the VM's first disk. The kernel and
+ * initrd are absolute paths on the server.
  */
 public record KernelBoot(String kernel, String initrd, String commandLine) {}

@@ -3,39 +3,43 @@ package dev.belay.model;
 import java.time.Duration;
 
 /**
- * The times of leases, on which all servers of a cluster must agree: one server counts how long its
- * own lease lasts, and another how long it waits for the end of that. So the journal keeps with
- * each server the terms that it has.
+ * The timing parameters of a lease. A lease is a server's short-lived permission to run VMs. All
+ * servers must agree on these values, because the lease holder and a server that waits for the
+ * expiry each measure the time themselves. The journal therefore records each server's terms.
  *
- * @param margin waited on top of the duration before a lease counts as over: the drift of two
- *     clocks over it, and something for safety
+ * <p>The two replicas of a lockstep VM can keep running after their leases expire. Each replica
+ * vouches for its peer: it confirms that lockstep is intact, which extends the time that the peer
+ * may run.
+ * @param renewal the interval between renewals
+ * @param margin the additional wait before a lease counts as expired; it covers clock drift plus a
+ * safety allowance
  */
 public record LeaseTerms(Duration duration, Duration renewal, Duration margin) {
     /**
-     * How long a half of a pair may live after its partner's last word, whatever its lease, while
-     * its node's process starts anew because it was out of the cluster. This is several times what
-     * a process takes to start, join, and hear its partner again. It is the same on every server,
-     * and long enough for any clock's drift to vanish in what is waited on top.
+     * How long a lockstep replica may run without a lease, measured from when its peer last vouched
+     * for it. This lets a node process restart after it has dropped out of the cluster. The period
+     * is several times as long as the process needs to start, join and reconnect to the peer. The
+     * value is the same on every server, so only clock drift requires a margin.
      */
     public static final Duration NODE_RESTART_GRACE = Duration.ofSeconds(20);
 
     private static final Duration NODE_RESTART_GRACE_WITH_MARGIN = NODE_RESTART_GRACE.plusSeconds(1);
 
-    /** How long to wait until no lease of these terms can be live any more. */
+    /** Returns how long to wait until every lease with these terms has expired. */
     public Duration expiryWait() {
         return duration.plus(margin);
     }
 
     /**
-     * How long to wait until nobody can live by the word of a half that has ended.
-     *
-     * @param leaseWait how long to wait until no lease is live
+     * Returns the longest time that a lockstep replica can keep running after its peer has
+     * terminated and thus stopped vouching for it.
+     * @param leaseWait how long to wait until every lease has expired
      */
     public static Duration vouchExpiryWait(Duration leaseWait) {
         return leaseWait.compareTo(NODE_RESTART_GRACE_WITH_MARGIN) > 0 ? leaseWait : NODE_RESTART_GRACE_WITH_MARGIN;
     }
 
-    /** The terms as they stand in the configuration file. */
+    /** Formats the terms as they appear in the configuration file. */
     public String toConfigString() {
         return "duration = %d ms, renew-interval = %d ms, margin = %d ms"
                 .formatted(duration.toMillis(), renewal.toMillis(), margin.toMillis());

@@ -3,12 +3,12 @@ package dev.belay.model;
 import java.util.Optional;
 
 /**
- * A backup or snapshot that a server found in a directory.
- *
- * @param directory its absolute path
- * @param bytes the size of its own files
- * @param parent the backup that it depends on; empty for a full one
- * @param problem why it cannot be restored, as far as that shows without reading its images
+ * A backup or snapshot that a server found in a backup target.
+ * @param directory the backup's absolute path
+ * @param bytes the size of the backup's files, excluding those of its parent
+ * @param parent the backup that this backup depends on; empty for a full backup
+ * @param problem why the backup cannot be restored, if that is detectable without reading its
+ * images
  */
 public record ListedBackup(
         @WireName("folder") String directory,

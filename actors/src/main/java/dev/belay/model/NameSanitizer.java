@@ -1,6 +1,9 @@
 package dev.belay.model;
 
-/** How a refused name is quoted in an error: short and without what a terminal would obey. */
+/**
+ * Makes an invalid name safe to quote in an error message, by truncating it and replacing control
+ * characters.
+ */
 final class NameSanitizer {
     private static final int MAX_LENGTH = 60;
 

@@ -1,6 +1,6 @@
 package dev.belay.model;
 
-/** What a guest takes its network card for. */
+/** The NIC model that is presented to the guest. */
 public enum NicModel {
     VIRTIO,
     E1000E,

@@ -3,15 +3,14 @@ package dev.belay.model;
 import java.util.Optional;
 
 /**
- * One network card.
- *
- * @param bridge the server's bridge that the card's tap joins
- * @param mac like {@code 52:54:00:12:34:56}; empty in a request that leaves it to Belay
- * @param address the guest's IP address, as the user tells it; shown, not configured
- * @param model what the guest takes it for
- * @param vhost whether the kernel's vhost-net moves its packets instead of QEMU
- * @param vlan the VLAN ID with which the server tags its frames; the guest sees no tags
- * @param ipv6 applies only in lockstep
+ * The specification of a VM's NIC.
+ * @param bridge the host bridge to which the NIC's tap device is attached
+ * @param mac for example {@code 52:54:00:12:34:56}; empty in a request that lets Belay choose
+ * @param address the guest's IP address as entered by the user; Belay displays it but does not
+ * configure it
+ * @param vhost whether the kernel's vhost-net, rather than QEMU, forwards the packets
+ * @param vlan the VLAN ID with which the server tags the frames; the guest sees no tags
+ * @param ipv6 how IPv6 traffic is handled while the VM runs on two servers in lockstep
  */
 public record NicSpec(
         String bridge,

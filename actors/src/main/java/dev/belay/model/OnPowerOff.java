@@ -1,6 +1,6 @@
 package dev.belay.model;
 
-/** What becomes of a VM whose guest switched itself off. */
+/** What happens to a VM when its guest powers itself off. */
 public enum OnPowerOff {
     /** The VM stays off, as if the user had stopped it. */
     STOP,

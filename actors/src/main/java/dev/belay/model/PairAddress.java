@@ -4,16 +4,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Where the second server of a VM waits for the first: as a secondary, with a mirror, or to go on
- * instead of it.
- *
- * @param purpose what the second server gets the VM for
- * @param host an address of the secondary's server that the primary's reaches
- * @param migrationPort TCP port for memory; 0: it takes disks alone
- * @param nbdPort TCP port of its NBD server
- * @param nics for each network card, in the spec's order
- * @param baseEpoch the epoch after which nothing has changed its disks: its secondary or mirror of that
- *     epoch left them whole, with all that was acknowledged. Empty: they are worth nothing
+ * The endpoints at which a VM's second server (a lockstep secondary, a mirror or a migration
+ * target) accepts connections from the server that runs the VM.
+ * @param host the second server's address, which must be reachable from the VM's server
+ * @param migrationPort the TCP port that receives the guest's memory, or 0 if only disks are
+ * transferred
+ * @param nbdPort the TCP port of the NBD server that receives the disks
+ * @param nics the ports for each NIC, in the order of the VM spec
+ * @param baseEpoch present if the second server still has complete disk copies from an earlier
+ * pairing, and holds the epoch of that secondary or mirror. The copies contain all writes that it
+ * acknowledged, and have not been modified since
  */
 public record PairAddress(
         PairPurpose purpose,
@@ -26,7 +26,7 @@ public record PairAddress(
         nics = List.copyOf(nics);
     }
 
-    /** An address for lockstep. */
+    /** Creates the address of a lockstep secondary. */
     public PairAddress(String host, int migrationPort, int nbdPort, List<NicPorts> nics) {
         this(PairPurpose.LOCKSTEP, host, migrationPort, nbdPort, nics, Optional.empty());
     }
@@ -36,7 +36,8 @@ public record PairAddress(
     }
 
     /**
-     * @param nbdPort 0: the VM has none
+     * Creates the address of a migration target.
+     * @param nbdPort 0 if the VM has no disks to transfer
      */
     public static PairAddress forMigration(String host, int migrationPort, int nbdPort) {
         return new PairAddress(
@@ -52,8 +53,9 @@ public record PairAddress(
     }
 
     /**
-     * @param mirror TCP port that takes copies of what comes in at the primary
-     * @param compare TCP port that gives what the secondary would send
+     * The secondary's TCP ports for one NIC.
+     * @param mirror receives copies of the primary's incoming packets
+     * @param compare provides the secondary's outgoing packets for comparison
      */
     public record NicPorts(int mirror, int compare) {}
 }

@@ -1,11 +1,11 @@
 package dev.belay.model;
 
-/** What a second server gets a running VM for. */
+/** The reason why a running VM is paired with a second server. */
 public enum PairPurpose {
-    /** The second server runs the VM, too, and goes on when the first one fails. */
+    /** The second server also runs the VM, and takes over if the first server fails. */
     LOCKSTEP,
-    /** The second server keeps a copy of the VM's disks, and never runs it by itself. */
+    /** The second server keeps a copy of the VM's disks but does not run the guest. */
     MIRROR,
-    /** The second server goes on with the VM instead of the first one. */
+    /** The second server is the target of a live migration. */
     MIGRATION
 }

@@ -4,8 +4,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Where a VM should run: only on {@code only} (empty: anywhere), rather on {@code prefer}, rather
- * not on {@code avoid}, and rather not beside VMs with the same {@code apart} group.
+ * Constraints and preferences for choosing a VM's server.
+ * @param only the allowed servers; if empty, all servers are allowed
+ * @param prefer the servers to choose first
+ * @param avoid the servers to choose last
+ * @param apart an anti-affinity group, whose VMs run on different servers if possible
  */
 public record Placement(
         List<ServerName> only,

@@ -1,11 +1,13 @@
 package dev.belay.model;
 
-/** How far a VM is protected. A property of the VM that may change while it runs. */
+/** The failures that a VM is protected against. The level may change while the VM runs. */
 public enum ProtectionLevel {
-    /** After a failure the VM is restarted, here or on another server. */
+    /** After a failure, the VM is restarted on the same or another server. */
     RESTART,
-    /** A failing disk or uplink goes unnoticed; a failing server means a restart elsewhere. */
+    /**
+     * The VM keeps running if a disk or uplink fails, and restarts elsewhere if its server fails.
+     */
     COMPONENT,
-    /** A failing server goes unnoticed: the VM runs on two servers in lockstep. */
+    /** The VM runs on two servers in lockstep, and keeps running if either server fails. */
     SYSTEM
 }

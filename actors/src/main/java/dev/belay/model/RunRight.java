@@ -1,8 +1,9 @@
 package dev.belay.model;
 
 /**
- * The right to run one VM: whoever holds the newest epoch in the journal may run it, nobody else
- * (safety.md 1).
+ * The permission for one server to run a VM. It is tied to the server's current {@link
+ * Incarnation}, so it does not survive a reboot or fencing. Only the run right with the latest
+ * committed {@link Epoch} is valid (safety.md 1).
  */
 public record RunRight(VmName vm, Epoch epoch, ServerName server, Incarnation incarnation) {
     @Override

@@ -2,7 +2,10 @@ package dev.belay.model;
 
 import java.util.regex.Pattern;
 
-/** A node's name: 1 to 40 of {@code a-z 0-9 -}, starting with a letter. Unique in the cluster. */
+/**
+ * A node's name, unique in the cluster: 1 to 40 characters from {@code a-z 0-9 -}, starting with a
+ * letter.
+ */
 public record ServerName(String value) {
     private static final Pattern VALID_NAME = Pattern.compile("[a-z][a-z0-9-]{0,39}");
 

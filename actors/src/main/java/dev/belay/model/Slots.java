@@ -5,9 +5,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Where a VM's disks, CD drives and NICs are plugged in. A device's default slot follows from its
- * position in the specification, and {@link VmSpec#slots} holds the exceptions. Existing VMs depend
- * on the defaults, so those never change.
+ * Determines the bus slots of a VM's disks, CD drives and NICs. A device's default slot follows
+ * from its position in the specification, and {@link VmSpec#slots} holds any overrides. Existing
+ * VMs depend on the defaults, so the defaults must never change.
  */
 public final class Slots {
     /** A group of devices that share slot numbers. */
@@ -33,12 +33,14 @@ public final class Slots {
 
     /**
      * A device that occupies a slot.
-     *
-     * @param listName the list of the specification that has it at {@code index}
-     * @param id its name or MAC address
+     * @param listName the VM spec's list for this kind of device: "disks", "cdroms" or "nics"
+     * @param index the device's position in that list
+     * @param id the device's name or MAC address
      */
     public record Device(String listName, int index, String id, Bus bus, int defaultSlot) {
-        /** Returns its key in {@link VmSpec#slots}, which is its path in the specification. */
+        /**
+         * Returns the device's key in {@link VmSpec#slots}, which is its path in the specification.
+         */
         public String key() {
             return listName + "[" + index + "]";
         }

@@ -4,12 +4,11 @@ import java.util.List;
 
 /**
  * A completed backup, as the journal records it.
- *
- * @param server the one that wrote it
- * @param directory its absolute path on that server
- * @param mountPoint where the file system that holds it was mounted
- * @param fileSystem type and source of that file system, like {@code nfs4 nas:/backup}
- * @param removed names of the older backups that retention removed
+ * @param server the server that wrote the backup
+ * @param directory the backup's absolute path on that server
+ * @param mountPoint the mount point of the file system that holds the backup
+ * @param fileSystem the type and source of that file system, such as {@code nfs4 nas:/backup}
+ * @param removed the names of the older backups that retention removed
  */
 public record StoredBackup(
         ServerName server,

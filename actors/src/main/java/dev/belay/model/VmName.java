@@ -3,7 +3,8 @@ package dev.belay.model;
 import java.util.regex.Pattern;
 
 /**
- * A VM's name: 1 to 40 of {@code a-z 0-9 -}, starting with a letter. It is also its entity's id.
+ * A VM's name, which also serves as its entity ID: 1 to 40 characters from {@code a-z 0-9 -},
+ * starting with a letter.
  */
 public record VmName(String value) {
     private static final Pattern VALID_NAME = Pattern.compile("[a-z][a-z0-9-]{0,39}");

@@ -8,37 +8,34 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * What the user asks for: the one home of a VM's specification. What a guest sees of it is fixed
- * while the VM runs.
+ * The specification of a VM, as requested by the user. The parts that are visible to the guest are
+ * fixed while the VM runs. Some settings concern lockstep, in which a secondary copy of the VM runs
+ * on another server and is synchronized at checkpoints.
  *
- * <p>A new component stands last, and has a value in {@link #of}. VMs that are older than the
- * component get that value, so it never changes. docs/developer/recipes.md tells what else a new
- * component needs.
- *
- * @param memoryMiB guest memory in MiB
- * @param priority 0 to 1000; the higher comes first when there is not room for all
- * @param latencyBudgetMillis how long the guest's packets may wait for the next checkpoint in
- *     lockstep, at most; empty: as its servers are configured
- * @param guestAgent whether the guest has a device by which its host talks to the guest agent
- * @param screen whether the guest has a graphics card, a keyboard and a mouse. It may be empty in a
- *     user's request, until the VM is made; empty in one that exists: it is older than screens are
- * @param guestOs what runs in it, which decides how its clock and processor look
- * @param cdroms its CD drives
- * @param firmware what boots it. UEFI needs another type of machine, and keeps its variables in the
- *     guest's memory: they are there after a failover in lockstep, and gone after a cold start.
- *     With Secure Boot they are on one of its disks
- * @param cloudInit what its guest is told at its first start
+ * <p>Add any new record component at the end, and give it a default in {@link #of}. VMs that
+ * predate the component get that default, so it must never change. See docs/developer/recipes.md
+ * for the remaining steps.
+ * @param priority 0 to 1000; higher priorities are placed first when capacity is short
+ * @param latencyBudgetMillis the longest time that the guest's packets may wait for the next
+ * lockstep checkpoint; if empty, the servers' setting applies
+ * @param guestAgent whether the VM has a channel to the guest agent
+ * @param screen whether the guest has a graphics card, a keyboard and a mouse. A request may leave
+ * it empty; a stored VM with an empty value predates this setting
+ * @param guestOs determines the clock and CPU settings
+ * @param firmware UEFI needs a different machine type and keeps its variables in guest memory, so
+ * they survive a lockstep failover but not a cold start. With Secure Boot they are stored on a disk
+ * @param cloudInit the configuration for the guest's first boot
  * @param secureBoot2023 whether each start adds Microsoft's 2023 certificates if they are missing.
- *     New VMs have them anyway
- * @param vapic whether it has the option ROM that speeds up 32-bit Windows XP and 2003. With KVM,
- *     that ROM makes a secondary fault in its memory again after each checkpoint. Empty: the VM
- *     predates this setting and has the ROM
- * @param after the VMs that should be up before this one boots
- * @param adopted present if libvirt launches the VM. Its definition then decides what the guest
- *     sees
+ * New VMs already have them
+ * @param vapic whether the VM has the option ROM that speeds up 32-bit Windows XP and 2003. With
+ * KVM, that ROM forces a secondary to page in its memory again after each checkpoint. If empty, the
+ * VM predates this setting and has the ROM
+ * @param after the VMs that should be up before this VM boots
+ * @param adopted present if libvirt launches the VM, in which case the domain definition determines
+ * the virtual hardware
  * @param slots see {@link Slots}. In a request, the slots that the user chose
  * @param bootOrder names of disks and CD drives; see {@link BootOrder}
- * @param bootOnce the CD drive that only the pending start boots from
+ * @param bootOnce the CD drive to boot from, for the next start only
  */
 @RecordBuilder
 public record VmSpec(
@@ -81,7 +78,7 @@ public record VmSpec(
         bootOrder = List.copyOf(bootOrder);
     }
 
-    /** A VM whose user said nothing but its name and memory. */
+    /** Returns a spec with defaults for everything except the name and the memory size. */
     public static VmSpec of(VmName name, int memoryMiB) {
         return new VmSpec(
                 name,
@@ -115,9 +112,9 @@ public record VmSpec(
     }
 
     /**
-     * This specification with those settings of the other one that only Belay's decisions look at.
-     * No guest sees them, so they may change while it runs; and no server needs to be able to do
-     * them.
+     * Returns a copy with the management settings of {@code other}. These settings affect only
+     * Belay's decisions and are invisible to the guest. They can therefore change while the guest
+     * runs, and need no support from a server.
      */
     public VmSpec withManagementSettingsOf(VmSpec other) {
         return withLevel(other.level)
@@ -132,7 +129,7 @@ public record VmSpec(
         return withLevel(newLevel);
     }
 
-    /** Whether the VM has a disk of which each of its servers has a copy of its own. */
+    /** Returns whether the VM has at least one mirrored disk. */
     public boolean isMirrored() {
         return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.MIRRORED);
     }
@@ -153,7 +150,10 @@ public record VmSpec(
         return vapic.orElse(true);
     }
 
-    /** Takes an existing VM's {@link #vapic}, unless this specification asks for the opposite. */
+    /**
+     * Returns a copy with the existing VM's {@link #vapic} value, unless this spec explicitly
+     * changes the setting.
+     */
     public VmSpec withDefaultVapicOf(VmSpec existing) {
         return withVapic(vapic.filter(requested -> requested != existing.hasVapic()).or(existing::vapic));
     }
@@ -166,7 +166,7 @@ public record VmSpec(
         return withHardware(resolved).withDisks(Stream.concat(keptDisks, addedDisks).toList());
     }
 
-    /** The index of the disk with the TPM's state; empty: the VM has no TPM. */
+    /** Returns the index of the disk that stores the TPM's state, or empty if the VM has no TPM. */
     public Optional<Integer> tpmDiskIndex() {
         return mirroredDiskIndexes().stream().filter(i -> disks.get(i).isTpm()).findFirst();
     }
@@ -176,8 +176,8 @@ public record VmSpec(
     }
 
     /**
-     * The files that its disks are or begin as, and the media in its drives: paths, or {@link
-     * ClusterImage#reference}s.
+     * Returns the VM's disk files, base images and ISOs, each as a path or a {@link
+     * ClusterImage#reference}.
      */
     public Stream<String> files() {
         return Stream.concat(
@@ -185,7 +185,6 @@ public record VmSpec(
                 cdroms.stream().flatMap(drive -> drive.image().stream()));
     }
 
-    /** The indexes of the mirrored disks. */
     public List<Integer> mirroredDiskIndexes() {
         return IntStream.range(0, disks.size())
                 .filter(i -> disks.get(i).kind() == DiskKind.MIRRORED)
@@ -193,30 +192,32 @@ public record VmSpec(
                 .toList();
     }
 
-    /** The indexes of the disks that lockstep rolls back at a takeover: all but the TPM's. */
+    /**
+     * Returns the indexes of the disks that lockstep rolls back at a takeover: all but the TPM's.
+     */
     public List<Integer> checkpointedDiskIndexes() {
         return IntStream.range(0, disks.size()).filter(i -> !disks.get(i).isTpm()).boxed().toList();
     }
 
-    /** The index of the disk with UEFI's variables; empty: the VM has no Secure Boot. */
+    /**
+     * Returns the index of the disk that stores the UEFI variables, or empty without Secure Boot.
+     */
     public Optional<Integer> flashDiskIndex() {
         return mirroredDiskIndexes().stream().filter(i -> disks.get(i).isFlash()).findFirst();
     }
 
-    /** The first address that the user gave. */
     public Optional<String> address() {
         return addresses().findFirst();
     }
 
-    /** The guest's IP addresses, as far as the user gave them. */
+    /** Returns the guest IP addresses that the user specified. */
     public Stream<String> addresses() {
         return Stream.concat(
                 nics.stream().flatMap(nic -> nic.address().stream()), cloudNetwork.ip().stream());
     }
 
     /**
-     * Returns this specification with a value for {@link CloudNetwork#refreshNetwork}, if it uses
-     * cloud-init and leaves that open.
+     * Sets {@link CloudNetwork#refreshNetwork} if that value is empty and the VM uses cloud-init.
      */
     public VmSpec withDefaultNetworkRefresh(Optional<Boolean> refresh) {
         return cloudInit.isEmpty() || cloudNetwork.refreshNetwork().isPresent()
@@ -230,12 +231,12 @@ public record VmSpec(
                                 cloudNetwork.dns()));
     }
 
-    /** Whether the VM can run on one server only, as a local disk exists nowhere else. */
+    /** Returns whether a local disk restricts the VM to a single server. */
     public boolean isPinned() {
         return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.LOCAL);
     }
 
-    /** Whether the VM, once it ran, has disks that some servers lack. */
+    /** Returns whether the VM, once it has run, has disks that exist only on certain servers. */
     public boolean hasPersistentLocalDisks() {
         return isMirrored() || isPinned();
     }

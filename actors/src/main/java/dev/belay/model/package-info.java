@@ -1,4 +1,4 @@
-/** Shared value types: names, epochs, specs and levels. No behavior beyond validation. */
+/** Shared value types, such as names, epochs, VM specifications and protection levels. */
 @NullMarked
 package dev.belay.model;
 

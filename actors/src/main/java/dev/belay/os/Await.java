@@ -8,14 +8,17 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
 
-/** Waiting on virtual threads for stages that end by their own time limit. */
+/** Blocking helpers for code that runs on virtual threads. */
 public final class Await {
     /** The default time between two checks of a condition. */
     public static final long POLL_MILLIS = 3;
 
     private Await() {}
 
-    /** The stage's value, or its own exception and not the wrapper of it. */
+    /**
+     * Waits for the stage's value. If the stage fails with a RuntimeException, that exception is
+     * rethrown directly. The stage must enforce its own timeout.
+     */
     public static <T> T result(CompletionStage<T> stage) {
         try {
             return stage.toCompletableFuture().join();
@@ -32,8 +35,8 @@ public final class Await {
     }
 
     /**
-     * Takes both steps side by side and returns when both have ended, however they ended: whoever
-     * cleans up after a failure finds nothing still at work. Fails as the first of them does.
+     * Runs two steps concurrently and waits for both even if either fails, so that cleanup never
+     * races with a running step. If both fail, the foreground step's exception is thrown.
      */
     public static void runConcurrently(Step foreground, Step background) throws IOException {
         var backgroundResult = new CompletableFuture<Void>();
@@ -61,7 +64,7 @@ public final class Await {
         }
     }
 
-    /** False when it does not come true in time. */
+    /** Polls the condition and returns whether it became true in time. */
     public static boolean until(Duration timeout, BooleanSupplier condition) {
         return until(timeout, POLL_MILLIS, condition);
     }
@@ -77,7 +80,7 @@ public final class Await {
         }
     }
 
-    /** False when interrupted. */
+    /** Sleeps, and returns false if the thread is interrupted. */
     public static boolean sleepMillis(long millis) {
         try {
             Thread.sleep(millis);

@@ -8,8 +8,9 @@ import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
 
 /**
- * CLOCK_BOOTTIME: the clock of leases. It counts on while the server sleeps and never jumps, and
- * all processes of a server read the same value, which {@link System#nanoTime} does not promise.
+ * Reads CLOCK_BOOTTIME, the clock on which server leases are measured. It is monotonic, keeps
+ * advancing while the machine is suspended, and has the same value in all processes. {@link
+ * System#nanoTime} does not guarantee the last two properties.
  */
 public final class BootClock {
     private static final int CLOCK_BOOTTIME = 7;
@@ -25,7 +26,7 @@ public final class BootClock {
 
     private BootClock() {}
 
-    /** Nanoseconds since the server booted. */
+    /** Returns the nanoseconds since the server booted. */
     public static long nanos() {
         try (var arena = Arena.ofConfined()) {
             var timespec = arena.allocate(ValueLayout.JAVA_LONG, 2);

@@ -10,7 +10,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 
-/** A small file that is replaced atomically, and is on the disk when the call returns. */
+/** Replaces small files atomically. The new content is durable when a call returns. */
 public final class DurableFile {
     private DurableFile() {}
 
@@ -23,16 +23,18 @@ public final class DurableFile {
         var directory = path.toAbsolutePath().resolveSibling("");
         var tempFile = path.resolveSibling(path.getFileName() + ".new");
         Files.createDirectories(directory);
-        // A leftover would keep its own permissions.
+        // A leftover temporary file would keep its old permissions.
         Files.deleteIfExists(tempFile);
         Files.write(Files.createFile(tempFile, attributes), content);
         force(tempFile);
         Files.move(tempFile, path, StandardCopyOption.ATOMIC_MOVE);
-        // The new name, too, has to survive a power cut.
+        // The rename must also survive a power failure.
         force(directory);
     }
 
-    /** Writes a file that only its owner can read, at any moment. */
+    /**
+     * Writes a file that is never readable by anyone but its owner, even while it is being written.
+     */
     public static void writeSecret(Path path, byte[] content) throws IOException {
         write(
                 path,
@@ -40,7 +42,7 @@ public final class DurableFile {
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
     }
 
-    /** Returns when a file, or the names in a directory, would survive a power cut. */
+    /** Flushes a file, or the entries of a directory, to stable storage. */
     public static void force(Path path) throws IOException {
         force(path, StandardOpenOption.READ);
     }

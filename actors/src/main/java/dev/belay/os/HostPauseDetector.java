@@ -8,13 +8,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notices that a virtual server stood still: its host paused it, or went back to a snapshot with
- * its memory. No clock of the kernel went on meanwhile, not even that of leases ({@link
- * BootClock}), but the machine's own clock did, which its host keeps.
+ * Detects pauses of a server that is itself a VM. The server's host may pause it or restore it from
+ * a memory snapshot. All kernel clocks stop during such a pause, including {@link BootClock}, so an
+ * expired lease (the server's permission to run VMs) would still look valid. The real-time clock
+ * (RTC) comes from the host and keeps running, which reveals the pause.
  *
- * <p>That one tells whole seconds and is set now and then, so a pause of less than a second or two
- * is not noticed, and one may be seen where there was none. Against the first only a longer {@code
- * belay.lease.margin} helps; the second costs a moment.
+ * <p>The RTC has a resolution of one second and is occasionally adjusted. Pauses shorter than a
+ * second or two therefore go undetected; the only protection against them is a longer {@code
+ * belay.lease.margin}. False alarms are also possible, but interrupt the server's VMs only briefly.
  */
 public final class HostPauseDetector {
     private static final Logger LOG = LoggerFactory.getLogger(HostPauseDetector.class);
@@ -24,17 +25,16 @@ public final class HostPauseDetector {
     private static final Path CPU_INFO_PATH = Path.of("/proc/cpuinfo");
 
     /**
-     * What both clocks said at one moment, or nearly: this process may have had to wait in between.
-     *
-     * @param bootNanosBefore the kernel's, just before the machine's own clock was read
-     * @param bootNanosAfter the same, just after that
+     * An RTC reading, with a boot clock reading before and after it. Two boot clock readings are
+     * needed because the thread may be descheduled while it reads the RTC.
      */
     record ClockSample(long bootNanosBefore, long rtcSeconds, long bootNanosAfter) {
         /**
-         * How long the machine stood still for certain since then, in nanoseconds; or less than 0.
+         * Returns a lower bound on how long the server was paused between this sample and a later
+         * sample. Only a positive result indicates a pause.
          */
         long minPausedNanosUntil(ClockSample later) {
-            // Of a second that was told only its end is certain.
+            // Subtracts a second because the RTC truncates to whole seconds.
             return (later.rtcSeconds - rtcSeconds - 1) * NANOS_PER_SECOND - (later.bootNanosAfter - bootNanosBefore);
         }
     }
@@ -42,9 +42,8 @@ public final class HostPauseDetector {
     private HostPauseDetector() {}
 
     /**
-     * Watches until the process ends, if this is a virtual server.
-     *
-     * @param onPause called each time, on a thread that does nothing else
+     * Starts monitoring for the lifetime of the process, if this server is a VM.
+     * @param onPause called on a dedicated thread after each pause
      */
     public static void start(Runnable onPause) {
         try {

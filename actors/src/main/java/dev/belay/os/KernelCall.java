@@ -11,7 +11,7 @@ import java.lang.invoke.MethodHandle;
 import java.lang.invoke.VarHandle;
 import java.util.stream.Stream;
 
-/** How the C library's functions are called, and what went wrong with them. */
+/** Helpers for calling C library functions and reading their {@code errno}. */
 final class KernelCall {
     static final int EINTR = 4;
     static final int ENXIO = 6;
@@ -30,16 +30,15 @@ final class KernelCall {
 
     interface Work<T> {
         /**
-         * Throws what a method handle may.
-         *
-         * @param callState the first argument of each call
+         * Performs native calls, propagating anything that a method handle throws.
+         * @param callState must be passed as the first argument of each call
          */
         T call(Arena arena, MemorySegment callState) throws Throwable;
     }
 
     /**
-     * How to call a function of the C library. The first argument of each call is where {@link
-     * #errno} finds what went wrong.
+     * Returns a handle for a C library function. The handle takes a call state segment as an extra
+     * first argument. Pass that segment to {@link #errno} after the call.
      */
     static MethodHandle downcall(String name, FunctionDescriptor signature, Linker.Option... options) {
         return LINKER.downcallHandle(
@@ -61,14 +60,11 @@ final class KernelCall {
         }
     }
 
-    /**
-     * @param descriptor of a file or a socket
-     */
     static int close(MemorySegment callState, int descriptor) throws Throwable {
         return (int) CLOSE.invokeExact(callState, descriptor);
     }
 
-    /** The error number of the last call, if that failed. */
+    /** Returns the error number of the last call, which is meaningful only if that call failed. */
     static int errno(MemorySegment callState) {
         return (int) ERRNO.get(callState, 0L);
     }

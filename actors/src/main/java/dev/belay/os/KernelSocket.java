@@ -11,7 +11,10 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.time.Duration;
 
-/** A raw socket of a family that Java knows nothing of. Errors name the call and the errno. */
+/**
+ * A raw socket of an address family that Java does not support. Error messages include the system
+ * call and the errno.
+ */
 public final class KernelSocket implements AutoCloseable {
     private static final int SOCK_RAW_CLOEXEC = 3 | 0x80000;
     private static final int SOL_SOCKET = 1;
@@ -67,7 +70,7 @@ public final class KernelSocket implements AutoCloseable {
                             ValueLayout.ADDRESS,
                             ValueLayout.JAVA_INT));
 
-    /** Nothing came for as long as {@link #setReceiveTimeout} allows. */
+    /** Thrown when no message arrives within the timeout set by {@link #setReceiveTimeout}. */
     public static final class ReceiveTimeoutException extends IOException {
         private ReceiveTimeoutException() {
             super("timed out waiting for the kernel");
@@ -80,9 +83,7 @@ public final class KernelSocket implements AutoCloseable {
         this.descriptor = descriptor;
     }
 
-    /**
-     * @param family as in socket(2), and the protocol too
-     */
+    /** Opens a raw socket. The arguments are as for socket(2). */
     public static KernelSocket open(int family, int protocol) throws IOException {
         return KernelCall.run((_, callState) ->
                 new KernelSocket(
@@ -98,9 +99,6 @@ public final class KernelSocket implements AutoCloseable {
                                                         protocol))));
     }
 
-    /**
-     * @param timeout how long {@link #receive} waits
-     */
     public void setReceiveTimeout(Duration timeout) throws IOException {
         setOption(
                 SOL_SOCKET,
@@ -111,9 +109,7 @@ public final class KernelSocket implements AutoCloseable {
                         .flip());
     }
 
-    /**
-     * @param level as in setsockopt(2), and the name and the value too
-     */
+    /** Sets a socket option. The arguments are as for setsockopt(2). */
     public void setOption(int level, int name, ByteBuffer value) throws IOException {
         KernelCall.run((arena, callState) -> setOption(callState, level, name, copyToNative(arena, value)));
     }
@@ -128,14 +124,11 @@ public final class KernelSocket implements AutoCloseable {
                                 callState, descriptor, level, name, value, (int) value.byteSize()));
     }
 
-    /** An empty buffer in this machine's byte order, as the kernel wants it. */
     private static ByteBuffer nativeOrderBuffer(int bytes) {
         return ByteBuffer.allocate(bytes).order(ByteOrder.nativeOrder());
     }
 
-    /**
-     * @param address in the form that the socket's family has
-     */
+    /** Binds the socket to an address in its family's {@code sockaddr} format. */
     public void bind(ByteBuffer address) throws IOException {
         KernelCall.run((arena, callState) -> {
             var nativeAddress = copyToNative(arena, address);
@@ -145,9 +138,8 @@ public final class KernelSocket implements AutoCloseable {
     }
 
     /**
-     * Lets only what passes a filter be received; the rest costs next to nothing.
-     *
-     * @param program for the kernel's filter machine (BPF), eight bytes for each instruction
+     * Attaches a filter so that the kernel cheaply drops unwanted packets.
+     * @param program the BPF instructions, eight bytes each
      */
     public void attachFilter(long... program) throws IOException {
         KernelCall.run((arena, callState) -> {
@@ -159,19 +151,16 @@ public final class KernelSocket implements AutoCloseable {
         });
     }
 
-    /**
-     * From now on this socket also hears what the kernel tells everybody in a group.
-     *
-     * @param group one of the socket's netlink family
-     */
+    /** Subscribes to a multicast group of the socket's netlink family. */
     public void joinNetlinkGroup(int group) throws IOException {
         setOption(SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, nativeOrderBuffer(Integer.BYTES).putInt(group).flip());
     }
 
     /**
-     * @param flags as in send(2)
-     * @param address in the form that the socket's family has; empty: where the socket leads by
-     *     itself
+     * Sends a message.
+     * @param flags as for send(2)
+     * @param address the destination in the family's {@code sockaddr} format, or an empty buffer
+     * for the socket's default destination
      */
     public void send(ByteBuffer message, int flags, ByteBuffer address) throws IOException {
         KernelCall.run((arena, callState) -> {
@@ -196,10 +185,7 @@ public final class KernelSocket implements AutoCloseable {
         return arena.allocate(source.remaining(), Long.BYTES).copyFrom(MemorySegment.ofBuffer(source));
     }
 
-    /**
-     * @param maxBytes bytes
-     * @return in this machine's byte order
-     */
+    /** Receives a message into a buffer with native byte order. */
     public ByteBuffer receive(int maxBytes) throws IOException {
         return KernelCall.run((arena, callState) -> {
             var bytes = arena.allocate(maxBytes, Integer.BYTES);

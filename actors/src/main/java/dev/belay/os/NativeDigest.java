@@ -19,8 +19,9 @@ import java.util.Optional;
 import java.util.function.BiFunction;
 
 /**
- * Hashes large files with the system's OpenSSL. The JDK uses the CPU's SHA instructions only with
- * the optimizing compiler, which Belay turns off to save memory.
+ * Hashes large files with the operating system's OpenSSL library. The JDK's own implementation uses
+ * the CPU's SHA instructions only under the optimizing JIT compiler, which Belay turns off to save
+ * memory.
  */
 @SuppressWarnings("restricted") // The launcher enables native access.
 public final class NativeDigest extends MessageDigest {
@@ -42,7 +43,10 @@ public final class NativeDigest extends MessageDigest {
     private final MemorySegment context;
     private final MemorySegment buffer;
 
-    /** Returns a digest such as "SHA-256". Without OpenSSL, it is the JDK's. */
+    /**
+     * Returns a digest for an algorithm such as "SHA-256", falling back to the JDK if OpenSSL is
+     * unavailable.
+     */
     public static MessageDigest of(String algorithm) {
         try {
             return new NativeDigest(OPENSSL.orElseThrow(IllegalStateException::new), algorithm);
@@ -94,7 +98,7 @@ public final class NativeDigest extends MessageDigest {
         }
     }
 
-    /** Each of these functions reports a failure by returning zero or a null pointer. */
+    /** Calls an OpenSSL function that reports failure by returning zero or a null pointer. */
     private static Object call(MethodHandle function, Object... arguments) {
         Object result;
         try {

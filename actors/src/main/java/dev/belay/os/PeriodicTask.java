@@ -5,7 +5,7 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs work again and again in a virtual thread of its own, so that no task delays another. */
+/** Runs work periodically on a dedicated virtual thread, so that no task delays another. */
 public final class PeriodicTask implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeriodicTask.class);
     private static final Duration DEFAULT_INTERVAL = Duration.ofSeconds(1);
@@ -20,21 +20,19 @@ public final class PeriodicTask implements AutoCloseable {
     private final Duration initialDelay;
     private final Supplier<Duration> interval;
     private final Thread thread;
-    private boolean lastRunFailed; // Only the task's thread uses this.
+    private boolean lastRunFailed; // Accessed only by the task's thread.
 
     /**
      * Creates a task that runs every second.
-     *
-     * @param threadName of the thread
-     * @param description it does, as in "cannot …"
+     * @param description a verb phrase that follows "cannot" in the failure message
      */
     public PeriodicTask(String threadName, String description, Work work) {
         this(threadName, description, DEFAULT_INTERVAL, () -> DEFAULT_INTERVAL, work);
     }
 
     /**
-     * @param initialDelay before the first run
-     * @param interval between the end of one run and the next
+     * Creates a task with a custom schedule.
+     * @param interval supplies the time from the end of a run to the start of the next
      */
     public PeriodicTask(
             String threadName, String description, Duration initialDelay, Supplier<Duration> interval, Work work) {
@@ -66,7 +64,10 @@ public final class PeriodicTask implements AutoCloseable {
         }
     }
 
-    /** What fails, as Ratis may while it opens or closes, is tried again at the next run. */
+    /**
+     * Runs the work once and catches failures, so that the next run can retry. For example, calls
+     * to Ratis (the Raft library) may throw during startup or shutdown.
+     */
     private void runSafely() throws InterruptedException {
         try {
             work.run();

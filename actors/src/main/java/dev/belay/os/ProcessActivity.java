@@ -19,10 +19,11 @@ final class ProcessActivity {
         this.process = process;
     }
 
-    /** Reads the counters, and returns for how long they have not changed. */
+    /** Reads the counters and returns how long they have been unchanged. */
     Duration idleTime() {
         var ioCounters = readIoCounters();
-        // The I/O counters omit sockets and the search for holes, but those take CPU time.
+        // CPU time is included because the I/O counters reflect neither socket traffic nor seeks in
+        // sparse files.
         var currentCounters = ioCounters + process.info().totalCpuDuration();
         if (!currentCounters.equals(lastCounters)) {
             lastCounters = currentCounters;
@@ -37,7 +38,7 @@ final class ProcessActivity {
         return changedAt.elapsed();
     }
 
-    /** Returns the bytes read or the bytes written, whichever was more at the last reading. */
+    /** Returns the larger of the bytes read and the bytes written, as of the last reading. */
     long bytesTransferred() {
         return bytesTransferred;
     }

@@ -32,7 +32,8 @@ public final class RunningTool {
         try (var stdin = process.getOutputStream()) {
             stdin.write(input.getBytes(StandardCharsets.UTF_8));
         } catch (IOException _) {
-            // The program exited without reading everything. Its status and output say why.
+            // The program exited without reading all of its input. Its exit status and output will
+            // show the reason.
         }
     }
 
@@ -40,14 +41,20 @@ public final class RunningTool {
         return process;
     }
 
-    /** Waits without a time limit for the exit and for the end of the output. */
+    /**
+     * Waits, without a time limit, until the program has exited and all of its output has been
+     * read.
+     */
     public Tool.Result finish() throws IOException, InterruptedException {
         await(outputReadResult);
         await(messageReadResult);
         return new Tool.Result(process.waitFor(), messages.text());
     }
 
-    /** Returns the output so far if it does not end in time: a child may keep the pipe open. */
+    /**
+     * Waits for the end of the output and returns the output. On timeout, it returns the output so
+     * far. The timeout is needed because a child process may keep the pipe open.
+     */
     public String output(Duration timeout) {
         awaitEndOfOutput(timeout);
         return messages.text();
@@ -89,7 +96,8 @@ public final class RunningTool {
                 bytesAtLastUpdate = activity.bytesTransferred();
             }
             listener.onProgress(new Tool.Status(fraction, activity.bytesTransferred() - bytesAtLastUpdate));
-            // A failing program cuts its output short, and its own message is then the cause.
+            // A failing program may truncate its output, which makes the reader fail too. Report
+            // the reader's error only if the program keeps running.
             if (outputReadResult.isCompletedExceptionally()
                     && !process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
                 await(outputReadResult);
@@ -111,7 +119,11 @@ public final class RunningTool {
                                 : timeout.toMillis() + " ms");
     }
 
-    /** If the reader closed the pipe, the program's SIGPIPE would hide the reader's error. */
+    /**
+     * Wraps the reader so that it cannot close the pipe, and discards any output that it leaves
+     * unread. Closing the pipe would kill the program with SIGPIPE, and that failure would hide the
+     * reader's error.
+     */
     private static OutputReader withDrain(OutputReader reader) {
         return stream -> {
             reader.read(
@@ -151,7 +163,10 @@ public final class RunningTool {
         }
     }
 
-    /** Waits briefly for the exit, so that the caller can remove or reopen the program's files. */
+    /**
+     * Kills the program and waits briefly for it to exit, so that the caller can remove or reopen
+     * its files.
+     */
     void kill() {
         if (process.destroyForcibly().isAlive()) {
             process.onExit()

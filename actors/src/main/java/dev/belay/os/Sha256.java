@@ -5,7 +5,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
-/** SHA-256, which every Java runtime must provide. */
+/** Helpers for SHA-256 hashing. */
 public final class Sha256 {
     private Sha256() {}
 

@@ -10,12 +10,18 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.BitSet;
 
-/** Finds and fills the holes of a file, which Java cannot. */
+/**
+ * Finds and fills the holes in a sparse file. It uses system calls because Java has no API for
+ * these operations.
+ */
 public final class SparseFile {
     private static final int O_CLOEXEC = 0x80000;
     private static final int SEEK_DATA = 3;
 
-    /** ZFS syncs its pool for each search in a file that is being written, so there are few. */
+    /**
+     * The step is large because each SEEK_DATA call makes ZFS sync its pool if the file is being
+     * written.
+     */
     private static final long ZFS_SEEK_STEP_BYTES = 1L << 30;
 
     private static final MethodHandle OPEN =
@@ -68,12 +74,15 @@ public final class SparseFile {
                 });
     }
 
-    /** The numbers of the chunks that are not all hole. On ZFS, some holes are included. */
+    /**
+     * Returns the indexes of the chunks that contain data. On ZFS, the result may also include
+     * empty chunks.
+     */
     public static BitSet dataChunks(Path file, long chunkBytes) throws IOException {
         return dataChunks(file, chunkBytes, () -> {});
     }
 
-    /** Like {@link #dataChunks(Path, long)}, and calls {@code afterSeek} after each search. */
+    /** Returns the indexes of the chunks that contain data, running a callback after each seek. */
     public static BitSet dataChunks(Path file, long chunkBytes, Runnable afterSeek) throws IOException {
         return withOpenFile(file, 0, (descriptor, callState) -> scanChunks(file, descriptor, chunkBytes, callState, afterSeek));
     }
@@ -82,7 +91,8 @@ public final class SparseFile {
         try {
             return Files.getFileStore(file).type().equals("zfs");
         } catch (IOException _) {
-            // Java finds no mount point in a chroot. Any other error shows when the file is used.
+            // Java finds no mount point in a chroot. Any other error surfaces when the file is
+            // used.
             return false;
         }
     }
@@ -113,7 +123,7 @@ public final class SparseFile {
         for (long offset = 0; ; ) {
             long dataOffset = (long) LSEEK.invokeExact(callState, descriptor, offset, SEEK_DATA);
             if (dataOffset < 0 && KernelCall.errno(callState) == KernelCall.ENXIO) {
-                return chunks; // No data from there on.
+                return chunks; // There is no data beyond this offset.
             }
             if (dataOffset < 0) {
                 throw ioError("searched for holes", file, callState);

@@ -10,13 +10,15 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Runs an external program. Blocks.
+ * Runs an external program. All {@code run} methods block.
  *
- * <p>The static {@code run} methods limit the total time of a short program. {@link #run(Listener)}
- * is for one whose duration depends on the amount of data.
+ * <p>The static {@code run} methods suit short-lived programs, and limit the total running time.
+ * Use {@link #run(Listener)} if the running time depends on the amount of data.
  */
 public final class Tool {
-    /** Allows for flushing a large page cache to slow storage, which looks like a stall. */
+    /**
+     * This timeout is long because flushing a large page cache to slow storage looks like a stall.
+     */
     public static final Duration STALL_TIMEOUT = Duration.ofMinutes(30);
 
     private final ProcessBuilder builder;
@@ -28,40 +30,49 @@ public final class Tool {
         builder = new ProcessBuilder(List.copyOf(command)).redirectErrorStream(true);
     }
 
-    /** Follows a running program. */
+    /** Receives progress updates from a running program. */
     public interface Listener {
-        /** Is called several times a second on the caller's thread. Throwing kills the program. */
+        /**
+         * Called several times per second on the caller's thread. Throwing an exception kills the
+         * program.
+         */
         void onProgress(Status status) throws IOException;
     }
 
     /** Consumes a program's standard output as it arrives. */
     public interface OutputReader {
-        /** Is called once, on another thread. Throwing kills the program. */
+        /** Called once, on another thread. Throwing an exception kills the program. */
         void read(InputStream output) throws IOException;
     }
 
     /**
-     * How far a program is.
-     *
+     * The progress of a program.
      * @param fraction from 0 to 1, as last printed by {@code qemu-img -p}
-     * @param bytesSinceUpdate the bytes that it has read or written since then
+     * @param bytesSinceUpdate the bytes read or written since that fraction was printed
      */
     public record Status(double fraction, long bytesSinceUpdate) {
-        /** Estimates how much of a total is done. qemu-img itself reports only each percent. */
+        /**
+         * Interpolates the number of bytes processed, because qemu-img reports progress only in
+         * steps of one percent.
+         */
         public long processedBytes(long totalBytes) {
             return Math.min(totalBytes, (long) (fraction * totalBytes) + Math.min(bytesSinceUpdate, totalBytes / 100));
         }
     }
 
     /**
-     * @param output standard output and error together
+     * The outcome of a program run.
+     * @param output standard output and standard error combined
      */
     public record Result(int status, String output) {
         public boolean isSuccess() {
             return status == 0;
         }
 
-        /** For people: what it said last, in one line. */
+        /**
+         * Returns the output as a single line for display, or the exit status if there was no
+         * output.
+         */
         public String errorMessage() {
             var lines = output.strip().lines().toList();
             return lines.isEmpty() ? "exit status " + status : String.join("; ", lines);
@@ -117,7 +128,10 @@ public final class Tool {
         return run(timeout, "", command);
     }
 
-    /** A program that cannot be started at all or takes too long answers with status -1. */
+    /**
+     * Runs a program with the given standard input. The status is -1 if the program cannot start or
+     * times out.
+     */
     public static Result run(Duration timeout, String input, List<String> command) {
         var tool = of(command);
         try {
@@ -128,7 +142,6 @@ public final class Tool {
         }
     }
 
-    /** Runs the program without a listener. */
     public Result run() {
         try {
             return run(_ -> {});
@@ -138,12 +151,13 @@ public final class Tool {
     }
 
     /**
-     * Runs the program. The status is -1 if it cannot start, stalls, or this thread is interrupted.
-     * Whatever the listener or the output reader throws is passed on.
+     * Runs the program. The result's status is -1 if the program cannot start or stalls, or if this
+     * thread is interrupted. Exceptions from the listener or the output reader propagate to the
+     * caller.
      *
-     * <p>There is no limit on the total time. The program is killed only if it stalls, which means
-     * that it neither reads, writes nor uses the CPU. Its children are not observed, so a wrapper
-     * must {@code exec} the program, as {@code nice} does.
+     * <p>There is no limit on the total time. The program times out only if it stalls, which means
+     * that it does no I/O and uses no CPU time. Child processes are not monitored, so a wrapper
+     * command must {@code exec} the program, as {@code nice} does.
      */
     public Result run(Listener listener) throws IOException {
         RunningTool runningTool;
@@ -166,7 +180,7 @@ public final class Tool {
         return new Result(-1, "cannot run " + builder.command().getFirst() + ": " + e.getMessage());
     }
 
-    /** A word of a command line that people can copy, whatever is in it. */
+    /** Quotes an argument, if necessary, so that it can be pasted into a shell. */
     public static String shellQuote(String text) {
         return text.matches("[A-Za-z0-9_./+:@%=-]+")
                 ? text

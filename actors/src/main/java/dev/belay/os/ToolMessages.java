@@ -7,17 +7,21 @@ import java.nio.charset.StandardCharsets;
 import java.util.regex.Pattern;
 
 /**
- * Separates a program's messages from the progress that {@code qemu-img -p} prints. Thread-safe.
+ * Separates a program's messages from the progress that {@code qemu-img -p} prints. This class is
+ * thread-safe.
  */
 final class ToolMessages {
     private static final int MAX_CHARS = 1 << 20;
     private static final Pattern PROGRESS = Pattern.compile(" {0,4}\\((\\d{1,3}\\.\\d+)/100%\\)\r");
     private static final int MAX_PROGRESS_CHARS = 24;
 
-    /** What happens to output beyond the limit. */
+    /** Determines what happens to output beyond {@link #MAX_CHARS}. */
     enum OverflowPolicy {
         DISCARD,
-        /** Makes the program fail, for callers that would misread truncated output. */
+        /**
+         * Closes the pipe, which makes the program fail. This suits callers that would mistake
+         * truncated output for complete output.
+         */
         CLOSE_PIPE
     }
 
@@ -41,7 +45,7 @@ final class ToolMessages {
         }
     }
 
-    /** Returns whether to keep reading. */
+    /** Appends the chunk and returns whether to keep reading. */
     private synchronized boolean appendChunk(String chunk) {
         chunk.chars().forEach(character -> appendChar((char) character));
         return overflowPolicy == OverflowPolicy.DISCARD || text.length() < MAX_CHARS;

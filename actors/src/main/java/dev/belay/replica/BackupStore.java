@@ -5,17 +5,27 @@ import dev.belay.model.VmName;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 
-/** The backups that this server can reach. Failures have a sentence for people. */
+/** The backups that this server can access. Failures carry a user-facing message. */
 public interface BackupStore {
-    /** Lists the newest backups of a VM in these directories. Its IDs are separated by spaces. */
+    /**
+     * Lists the newest backups of a VM in the target directories.
+     * @param vmIds the VM's IDs, separated by spaces. A VM has several IDs if it was deleted and
+     * recreated
+     */
     CompletionStage<List<ListedBackup>> list(VmName vm, String vmIds, List<String> targets);
 
-    /** Verifies a backup and its chain. The last line has its {@code specification}. */
+    /**
+     * Verifies a backup and the backups on which it depends. The returned channel reports progress,
+     * and its last line contains the VM specification that is stored in the backup.
+     */
     CompletionStage<GuestChannel> verify(String directory);
 
     /** Removes a backup. Its files stay for as long as later backups depend on them. */
     CompletionStage<Void> remove(String directory);
 
-    /** Sets what retention and {@link #remove} consult before they delete a backup. */
+    /**
+     * Sets the guard that is consulted before any backup is deleted, whether by the retention
+     * policy or by {@link #remove}.
+     */
     void setRemovalGuard(RemovalGuard guard);
 }

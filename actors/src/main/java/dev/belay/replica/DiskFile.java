@@ -7,13 +7,15 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * One server's file of a mirrored disk, whoever needs it.
- *
- * @param vm the last one of that name, or an earlier one, had it
- * @param movedAside moved out of the way of a newer VM of that name
- * @param firstEpoch the epoch at which its VM first had something there; empty: not known
- * @param usedMiB what it takes of the server's disk; an empty part takes nothing
- * @param complete false: half a copy, or its newest bytes lie beside it still
+ * A server's copy of a mirrored disk. The copy is either in use or orphaned.
+ * @param vm the name of the VM that created the file. That VM may since have been deleted, and its
+ * name reused
+ * @param movedAside whether the file was moved to make way for a newer VM of the same name
+ * @param firstEpoch the epoch (instance number) in which the VM first stored data on this server,
+ * or empty if unknown
+ * @param usedMiB the space allocated on the server's disk, excluding holes
+ * @param complete false if the copy is partial or its latest writes are still in separate overlay
+ * files
  */
 public record DiskFile(
         VmName vm,

@@ -4,12 +4,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a server has against a VM.
- *
- * @param problems what keeps it from running there (image missing or unreadable, no such bridge),
- *     in sentences; empty: nothing
- * @param warnings what lets it run, but will harm it; in sentences with the remedy
- * @param formats of files for which the spec gives none, as they are there: by the names of their
- *     disks, without those that cannot be told
+ * The result of checking whether a server can run a VM.
+ * @param problems the conditions that prevent the VM from running, such as an unreadable image or a
+ * missing bridge
+ * @param warnings the conditions that harm the VM but still let it run, each with a remedy
+ * @param formats the detected file formats, keyed by disk name. A disk is omitted if its spec
+ * already states a format or if detection failed
  */
 public record EligibilityReport(List<String> problems, List<String> warnings, Map<String, String> formats) {}

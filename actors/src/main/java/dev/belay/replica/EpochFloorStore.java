@@ -10,14 +10,15 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
 /**
- * For each VM the newest epoch that was begun or refused on this server: no right with an epoch up
- * to it is begun here again, however often the node's process starts anew (safety.md 19). A file
- * for each VM, named after it, with the number in it.
+ * Stores each VM's epoch floor: the highest epoch (instance number) that this server has started or
+ * rejected. This server must never again start an instance at or below the floor, even after the
+ * node process restarts (safety.md 19). Each floor is kept in a file named after the VM.
  */
 public record EpochFloorStore(Path directory) {
 
     /**
-     * @throws UncheckedIOException there is one that cannot be read: nothing of the VM may start
+     * Returns the VM's floor, or {@link Epoch#NONE} if it has no file.
+     * @throws UncheckedIOException if the file is unreadable, in which case the VM must not start
      */
     public Epoch read(VmName vm) {
         var path = directory.resolve(vm.value());
@@ -39,7 +40,7 @@ public record EpochFloorStore(Path directory) {
                 e);
     }
 
-    /** On the disk when this returns. */
+    /** Stores the floor durably before returning. */
     public void write(VmName vm, Epoch floor) {
         var path = directory.resolve(vm.value());
         try {

@@ -3,16 +3,16 @@ package dev.belay.replica;
 import java.io.IOException;
 
 /**
- * A connection to a guest through one of its doors, or to work on its disks that tells how far it
- * is. All but {@code close} wait, and any thread may call.
+ * A byte stream that connects to a guest (for example, to its console) or carries the progress of a
+ * disk operation. All methods are thread-safe, and {@code read} and {@code write} block.
  */
 public interface GuestChannel extends AutoCloseable {
-    /** The next bytes that the guest sends; none: there will be no more. */
+    /** Returns the next bytes, or an empty array at the end of the stream. */
     byte[] read() throws IOException;
 
     void write(byte[] bytes) throws IOException;
 
-    /** Ends what waits, too. Closing it twice is harmless. */
+    /** Closes the channel and unblocks pending calls. This method is idempotent. */
     @Override
     void close();
 }

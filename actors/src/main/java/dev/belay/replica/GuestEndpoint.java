@@ -1,19 +1,19 @@
 package dev.belay.replica;
 
-/** By what people reach a guest that has no network, or none yet. */
+/** The ways to access a guest without using its network. */
 public enum GuestEndpoint {
-    /** What it shows, and its keyboard and mouse, in the protocol of VNC. */
+    /** The display, keyboard and mouse, over the VNC protocol. */
     SCREEN("screen"),
-    /** The serial console. What was said before is not told again. */
+    /** The serial console. Earlier output is not replayed. */
     CONSOLE("console"),
-    /** What it shows now, as a PNG image. Nothing can be sent. */
+    /** A screenshot in PNG format. The channel is read-only. */
     PICTURE("screen"),
     /**
-     * Its file systems. They hold back what is written from when this is open until it is closed, a
-     * few seconds at most, and are whole on the disks. Nothing comes, and nothing can be sent.
+     * Freezes the guest's file systems so that they are consistent on disk. They are thawed when
+     * the channel is closed, or after a few seconds at most. The channel carries no data.
      */
     FILES("guest agent"),
-    /** The addresses that it has now, as a list in JSON. Nothing can be sent. */
+    /** The guest's current IP addresses as a JSON list. The channel is read-only. */
     ADDRESSES("guest agent");
 
     private final String displayName;
@@ -22,7 +22,7 @@ public enum GuestEndpoint {
         this.displayName = displayName;
     }
 
-    /** The part of the VM that this door belongs to, for people. */
+    /** Returns the user-facing name of the VM component that provides this endpoint. */
     public String displayName() {
         return displayName;
     }

@@ -1,4 +1,7 @@
 package dev.belay.replica;
 
-/** What runs VMs on this server, by its three sides. */
+/**
+ * The interfaces of this server's hypervisor: for running VMs, for replicating them to other
+ * servers, and for inspection.
+ */
 public record Hypervisor(Replicas replicas, PairOperations pairs, ServerInspector inspector) {}

@@ -1,13 +1,14 @@
 package dev.belay.replica;
 
-/** A hypervisor could not do what it was told; the message says what to do about it. */
+/** Thrown when a hypervisor operation fails. The message includes a remedy. */
 public final class HypervisorException extends RuntimeException {
     private final boolean retryableElsewhere;
     private final boolean neverRan;
     private final boolean rolledBack;
 
     /**
-     * @param retryableElsewhere whether another server may well succeed where this one did not
+     * Creates an exception.
+     * @param retryableElsewhere whether the operation might succeed on another server
      */
     public HypervisorException(String message, boolean retryableElsewhere) {
         super(message);
@@ -24,22 +25,23 @@ public final class HypervisorException extends RuntimeException {
     }
 
     /**
-     * Of a failed start: the guest's CPUs were never continued, and never will be for this right.
-     * The VM's disks hold what they held before, so it may start from other copies of them: to be
-     * said only when it is sure.
+     * Returns an equivalent exception that also states that the guest's CPUs never ran, and never
+     * will as a result of this start attempt. The disks are then unchanged, so the VM may start
+     * from a disk copy on another server. Callers must use this method only if they are certain.
      */
     public HypervisorException withGuestNeverRan() {
         return new HypervisorException(this, true, rolledBack);
     }
 
-    /** False: it may have run, as far as is known. */
+    /** Returns true only if the guest is known never to have run. */
     public boolean guestNeverRan() {
         return neverRan;
     }
 
     /**
-     * Of a failed raise: the primary could not be made an ordinary running replica again. Its guest
-     * may stand still until {@link PairOperations#goSolo}.
+     * Returns an equivalent exception that also states that the rollback failed: after a failed
+     * sync to a second server, the primary could not return to standalone operation. The guest may
+     * stay paused until {@link PairOperations#goSolo} is called.
      */
     public HypervisorException withRollbackFailed() {
         return new HypervisorException(this, neverRan, false);

@@ -10,37 +10,38 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** The images of the cluster, as far as this server has them. */
+/** This server's copies of the cluster's disk images. */
 public interface ImageStore {
-    /** Takes an image into the cluster that is whole on this server. */
+    /** Registers an image with the cluster after the image has been fully stored on this server. */
     @FunctionalInterface
     interface Registrar {
         /**
-         * Waits for the outcome, and fails if that stays unknown.
-         *
-         * @return why the cluster does not take it; empty: it does
+         * Blocks until the cluster has accepted or rejected the image, and fails if the outcome
+         * remains unknown.
+         * @return the reason for a rejection, or empty if the image was accepted
          */
         Optional<String> register(ClusterImage image);
     }
 
-    /** Opens an image that is whole here, for a server that lacks it. */
+    /** Opens a complete local image for transfer to another server. */
     CompletionStage<GuestChannel> read(ClusterImage image);
 
-    /** Waits until the image has come, and is the one that was meant. Otherwise nothing is left. */
+    /** Blocks until the image has been received and verified. A failure leaves no files behind. */
     void receive(ClusterImage image, InputStream bytes) throws IOException;
 
     /**
-     * Removes what belongs to none of these images, and was needed by nobody for a while.
-     *
-     * @param referencedImages what VMs' specifications name; asked only if that matters
-     * @return those that are not whole here
+     * Removes files that belong to none of the given images and have been unused for some time.
+     * @param referencedImages supplies the images that VM specifications refer to; called only if
+     * needed
+     * @return the images that are missing or incomplete on this server
      */
     List<ClusterImage> reconcile(List<ClusterImage> images, Supplier<Set<String>> referencedImages)
             throws IOException;
 
     /**
-     * What each image lacks here, by its {@link ClusterImage#reference}: a sentence for people, or
-     * nothing if it is whole. Quick; any thread.
+     * Returns a user-facing description of each image's problem on this server, keyed by {@link
+     * ClusterImage#reference}. The description is empty for a complete image. This method is
+     * thread-safe and does not block.
      */
     Map<String, String> problems();
 }

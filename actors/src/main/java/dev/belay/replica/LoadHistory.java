@@ -14,7 +14,10 @@ import java.util.Optional;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 
-/** Keeps the load of this server and its VMs for a day, in bounded memory. Thread-safe. */
+/**
+ * Keeps a day of load samples for this server and its VMs, in bounded memory. This class is
+ * thread-safe.
+ */
 public final class LoadHistory {
     public static final Duration SAMPLE_INTERVAL = Duration.ofSeconds(10);
     private static final long COARSE_PERIOD_SECONDS = 300;
@@ -23,9 +26,8 @@ public final class LoadHistory {
     private static final int LOW_SPACE_PERCENT = 10;
 
     /**
-     * Running totals at one moment.
-     *
-     * @param generation changes when the totals start over
+     * Cumulative counters of a server or VM.
+     * @param generation a value that changes whenever the counters are reset
      * @param cpuSeconds busy time, divided by the number of CPUs
      */
     public record Counters(
@@ -38,7 +40,8 @@ public final class LoadHistory {
             long sentBytes) {}
 
     /**
-     * @param nanos a monotonic clock
+     * The counters of the server and all its VMs at one point in time.
+     * @param nanos the time on a monotonic clock
      */
     public record Reading(
             Instant at,
@@ -121,7 +124,7 @@ public final class LoadHistory {
 
     private void add(
             Optional<VmName> key, Counters oldCounters, Counters current, double elapsedSeconds, Reading reading) {
-        // A total falls when a device disappears.
+        // A counter can decrease when a device is removed.
         ToLongFunction<ToLongFunction<Counters>> rate =
                 counter ->
                         Math.max(
@@ -148,7 +151,12 @@ public final class LoadHistory {
                                 reading.diskTotalBytes()));
     }
 
-    /** Returns the samples of a VM, or else of the server, oldest first. */
+    /**
+     * Returns samples, oldest first.
+     * @param vm the VM, or empty for the server itself
+     * @param wholeDay true for five-minute averages over the last day, false for all samples of the
+     * last hour
+     */
     public synchronized List<LoadSample> samples(Optional<VmName> vm, boolean wholeDay) {
         var series = seriesByVm.get(vm);
         if (series == null) {

@@ -1,12 +1,12 @@
 package dev.belay.replica;
 
 /**
- * The load of a server or VM, averaged over the time before {@code at}. Rates are per second.
- *
- * @param at seconds since 1970
- * @param cpuPercent of all its CPUs
- * @param memoryBytes in use on a server, or resident for a VM
- * @param diskFreeBytes in the disk directory of the server
+ * The average load of a server or VM over a sampling interval. Disk and network values are rates
+ * per second.
+ * @param at the sample time in seconds since 1970
+ * @param cpuPercent the utilization across all CPUs
+ * @param memoryBytes the memory in use on a server, or the resident memory of a VM
+ * @param diskFreeBytes the free space in the server's disk directory
  */
 public record LoadSample(
         long at,

@@ -5,19 +5,19 @@ import dev.belay.model.VmName;
 import java.util.Optional;
 
 /**
- * What lockstep costs a VM, as the server measures it on which it runs first. Totals count since
- * that server's node process has watched the pair.
- *
- * @param checkpoints how many the guest has passed
- * @param divergedCheckpoints how many of them came early, because the two copies said different things
- * @param totalPausedMillis how long they paused the guest, together
- * @param sentBytes what went to the second server for them; empty while that is not known
- * @param checkpointsPerSecond checkpoints lately
- * @param typicalPauseMillis the typical pause lately
- * @param longestPauseMillis the longest lately
- * @param bytesPerCheckpoint lately
- * @param delayMillis how long it is from one to the next now when nothing asks for one
- * @param budgetMillis what that shall not exceed
+ * The overhead of running a VM in lockstep on two servers, as measured on the primary server. At
+ * each checkpoint, the guest pauses while its state is copied to the secondary. Totals are counted
+ * from the time when the primary's node process began to monitor the VM.
+ * @param checkpoints the total number of checkpoints
+ * @param divergedCheckpoints the number of checkpoints that were triggered early because the output
+ * of primary and secondary differed
+ * @param sentBytes the total checkpoint data sent to the secondary, or empty if unknown
+ * @param checkpointsPerSecond the recent checkpoint rate
+ * @param typicalPauseMillis the typical recent pause
+ * @param longestPauseMillis the longest recent pause
+ * @param bytesPerCheckpoint the size of recent checkpoints
+ * @param delayMillis the current interval between periodic checkpoints
+ * @param budgetMillis the upper limit for that interval
  */
 public record LockstepStatistics(
         VmName vm,
@@ -31,7 +31,6 @@ public record LockstepStatistics(
         Optional<Long> bytesPerCheckpoint,
         long delayMillis,
         long budgetMillis) {
-    /** With newer totals. */
     public LockstepStatistics withTotals(long newCheckpoints, long newDivergedCheckpoints, long newTotalPausedMillis) {
         return new LockstepStatistics(
                 vm,

@@ -20,102 +20,111 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
- * The halves of this server's pairs and those on other servers hear from each other a few times in
- * each silence that is borne. One that hears nothing any more closes its output and asks; who goes
- * on, the journal says. It never waits for a disk.
+ * Exchanges heartbeats within each pair. A pair consists of a VM's replica (process) on this server
+ * and its peer on another server; a {@link RunRight} identifies each replica. If the peer's heartbeats
+ * stop, the local replica blocks its network output and requests permission to continue alone. The
+ * first such request that is committed to the journal wins. This actor never waits for disk I/O.
+ *
+ * <p>A replica normally runs only while its server has a lease from the quorum. Replicas that run in
+ * lockstep also vouch for each other: each confirms that the pair is intact, which lets the peer keep
+ * running without that lease.
+ *
+ * <p>The secondary sends nothing until it receives the primary's first heartbeat:
  *
  * <pre>
- *  the one that leads                        the one that follows, mute until then
- *  Hold ------------ "I am there" ---------&gt; hears
- *  hears &lt;------ "I am there and hear you" --
- *        ------- "I am there and hear you" -&gt; both hear
+ *  primary                                     secondary
+ *            --- Heartbeat(receiving=false) --&gt;
+ *  connected &lt;-- Heartbeat(receiving=true) ----
+ *            --- Heartbeat(receiving=true) ---&gt; connected
  * </pre>
  */
 public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Message> {
-    /** Child of {@code ServerNode}, so that other servers can address it by its path alone. */
+    /**
+     * This actor's name as a child of {@code ServerNode}. Other servers use the name to address the
+     * actor by path.
+     */
     public static final String ACTOR_NAME = "pairs";
 
     private static final int HEARTBEATS_PER_TIMEOUT = 6;
 
     /**
-     * A partner is asked to vouch more often than a lease is renewed, but not at each look: each
-     * answer is work for the leashes and the kernel.
+     * Vouch requests are more frequent than lease renewals. They are not sent on every tick,
+     * because each reply updates the deadlines in the VM's watchdogs and in the kernel's packet
+     * filter.
      */
     private static final int TICKS_PER_VOUCH_REQUEST = HEARTBEATS_PER_TIMEOUT;
 
     /**
-     * So many times that silence the first word may take: nodes that did not hear each other for a
-     * while connect some seconds after they could. QEMU's own connections tell of most losses
-     * meanwhile, and lockstep is not stored.
+     * The first heartbeat gets a longer timeout, because nodes can take several seconds to
+     * reconnect after an outage. This is acceptable because QEMU's own connections detect most
+     * failures in the meantime, and lockstep is not yet committed to the journal.
      */
     private static final int INITIAL_TIMEOUT_FACTOR = 15;
 
     /**
-     * A half that hears neither its partner nor the quorum waits for so many silences before it
-     * claims. A healthy partner has usually claimed by then.
+     * If a replica reaches neither its peer nor the quorum, it waits for this many heartbeat
+     * timeouts before it requests to continue alone. A healthy peer has usually made its own
+     * request by then.
      */
     private static final int QUORUM_WAIT_FACTOR = 5;
 
     public sealed interface Message {}
 
-    /** What goes to this actor of another server. */
+    /** A message between the instances of this actor on different servers. */
     public sealed interface RemoteMessage extends Message {}
 
     /**
-     * Listen to this partner from now on.
-     *
-     * @param allowSlowStart about the first word: the half was raised a moment ago, or an earlier process
-     *     that was to start anew kept it, and the other one may do the same. Any other that was
-     *     found running may have been parted from the other one already: it bears no longer silence
-     *     than ever
+     * Starts exchanging heartbeats for a pair.
+     * @param allowSlowStart whether the first heartbeat gets the longer initial timeout. It is true
+     * right after a sync. It is also true after a planned node restart, because the peer's node may
+     * be restarting too. It is false after an unplanned restart, because the replica may already
+     * have lost its peer
      */
     public record StartMonitoring(ActivePair members, boolean allowSlowStart) implements Message {}
 
     public record StopMonitoring(RunRight local) implements Message {}
 
-    /** This server holds no half any more. */
     public record StopMonitoringAll() implements Message {}
 
     /**
-     * From another server: {@code from} is there.
-     *
-     * @param receiving {@code to}, too
+     * Signals that the replica {@code from} is alive.
+     * @param receiving whether the sender has received a heartbeat from {@code to}
      */
     public record Heartbeat(RunRight from, RunRight to, @WireName("hears") boolean receiving) implements RemoteMessage {}
 
-    /** Runs {@code onConnected} once, as soon as each of the two has heard the other one. */
+    /** Runs the callback once, as soon as each replica has received a heartbeat from its peer. */
     public record RunWhenConnected(RunRight local, RunRight peer, Runnable onConnected) implements Message {}
 
     /**
-     * From another server: the process of {@code from}'s node starts anew and leaves that one
-     * alive. Its next word may take as long as a first one.
+     * Announces that the sender's node process is restarting while its replica keeps running. The
+     * receiver applies the longer initial timeout to the next heartbeat.
      */
     public record PeerRestarting(RunRight from, RunRight to) implements RemoteMessage {}
 
     /**
-     * From another server: does {@code to} here vouch for {@code from} there? That one lives by a
-     * yes for a lease from {@code requestedAtNanos} on, which is a time on its own clock.
+     * Asks the replica {@code to} to vouch for the replica {@code from}.
+     * @param requestedAtNanos the send time on the sender's clock. If the request is granted, the
+     * sender's replica may run for one lease duration after this time
      */
     public record VouchRequest(RunRight from, RunRight to, @WireName("asked") long requestedAtNanos) implements RemoteMessage {}
 
-    /** From another server, the answer when it is yes: {@code from} vouches for {@code to} here. */
+    /** The positive reply to {@link VouchRequest}: {@code from} vouches for {@code to}. */
     public record VouchGranted(RunRight from, RunRight to, @WireName("asked") long requestedAtNanos) implements RemoteMessage {}
 
-    /** This node's process starts anew. */
     record PrepareForRestart() implements Message {}
 
     record Tick() implements Message {}
 
-    /** It is time to tell that a half has lost its partner. */
     record ReportPeerLost(ReplicaEvent.PeerLost event) implements Message {}
 
     /**
-     * @param allowSlowStart as of {@link StartMonitoring}
-     * @param receiving that it was heard; before that the other one may not run in lockstep yet, or not
-     *     be connected yet
-     * @param peerReceiving that the other one says so
-     * @param peerRestarting it was heard, and said that it would not be for a while
-     * @param onConnected what waits until both do
+     * The heartbeat state of a pair.
+     * @param allowSlowStart see {@link StartMonitoring}
+     * @param receiving whether a heartbeat has arrived from the peer; until then, the peer may not
+     * be connected or in lockstep yet
+     * @param peerReceiving whether the peer has acknowledged a local heartbeat
+     * @param peerRestarting whether the peer was sending heartbeats and then announced a restart
+     * @param onConnected runs once heartbeats flow in both directions
      */
     private record MonitoredPair(
             ActivePair members,
@@ -130,8 +139,9 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         }
 
         /**
-         * When both live and lost each other, both ask. The one that leads shall do so first, as
-         * the other one's disks then need only what has changed: it looks a beat later.
+         * Returns the timeout that currently applies. The secondary waits one heartbeat interval
+         * longer, so the primary wins if both are alive. That outcome is preferable because the
+         * secondary's disks then need only an incremental resync.
          */
         Duration effectiveTimeout(Duration timeout) {
             if (allowSlowStart && !receiving) {
@@ -188,9 +198,10 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     private int tickCount;
 
     /**
-     * @param timeout how long the other server of a pair may be silent until it is asked who goes on
-     * @param sendToServer sends to this actor of another server, best effort
-     * @param peerLostListener is told who has lost a partner by its silence
+     * Creates the actor's behavior.
+     * @param timeout how long a peer may be silent before it is reported as lost
+     * @param sendToServer sends a message to this actor on another server, without delivery
+     * guarantee
      */
     public static Behavior<Message> create(
             Duration timeout,
@@ -256,7 +267,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
                 pairs.values()
                         .forEach(pair ->
                                 send(pair, new PeerRestarting(pair.members().local(), pair.members().peer())));
-                // One more beat, and silence would count again.
+                // Any further heartbeat would put the peer back on the normal timeout.
                 pairs.clear();
             }
             case ReportPeerLost(var event) -> {
@@ -273,10 +284,6 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         return this;
     }
 
-    /**
-     * Whether the right's incarnation still holds, for all that is known here, under the same
-     * terms.
-     */
     private boolean isCurrentIncarnation(RunRight runRight) {
         return leaseRenewer.heldIncarnation().equals(runRight.incarnation());
     }
@@ -294,7 +301,10 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         }
     }
 
-    /** The first word is answered at once: lockstep waits for it. */
+    /**
+     * Replies to the first heartbeat immediately, because lockstep is not reported until the
+     * handshake completes.
+     */
     private MonitoredPair onHeartbeat(MonitoredPair pair, boolean acknowledged) {
         var updatedPair = pair.withHeartbeat(acknowledged);
         if (!pair.receiving()) {
@@ -313,7 +323,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     private void sendHeartbeat(MonitoredPair pair) {
         var members = pair.members();
-        // The partner must not wait for one that stands.
+        // A paused replica sends no heartbeats, so that its peer does not keep waiting for it.
         if (pair.shouldSendHeartbeats() && !pairOperations.isPaused(members.local())) {
             send(pair, new Heartbeat(members.local(), members.peer(), pair.receiving()));
         }
@@ -354,8 +364,10 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     }
 
     /**
-     * A server that can send but not hear misses its partner first. If its claim won, the healthy
-     * half would be ended, and the VM would have to start anew (safety.md 7).
+     * Delays the report of a lost peer until the quorum responds or a timeout elapses. The report
+     * acts as the request to continue alone. Without the delay, a server that can send but not
+     * receive would report first and win. The healthy replica would then be killed, and the VM
+     * would have to restart (safety.md 7).
      */
     private void reportAfterQuorumCheck(ReplicaEvent.PeerLost event) {
         getContext()
@@ -364,7 +376,6 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
                         (_, _) -> new ReportPeerLost(event));
     }
 
-    /** On a clock that never jumps. */
     private static Duration now() {
         return Duration.ofNanos(System.nanoTime());
     }

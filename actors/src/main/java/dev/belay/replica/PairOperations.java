@@ -15,39 +15,42 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 
 /**
- * What a replica on this server does with one on another: gets a second copy, goes on alone, and
- * vouches for the other half. Like {@link Replicas}, every call is idempotent, never blocks its
- * caller unless it says so, and fails with {@link HypervisorException}.
+ * Hypervisor operations on a pair. A pair consists of a VM's replica (process) on this server and
+ * its peer on another server. The primary runs the guest. The secondary runs the same guest in
+ * lockstep, mirrors its disks, or is a migration target. Each replica is identified by its {@link
+ * RunRight}.
+ *
+ * <p>See {@link Replicas} for leases, watchdogs and epochs. As in that interface, all methods are
+ * idempotent, do not block unless stated otherwise, and fail with {@link HypervisorException}.
  */
 public interface PairOperations {
     /**
-     * Starts the second of a pair, waiting for the first: storage daemon, leash armed with the
-     * newest grant, QEMU that takes a migration; its output stays closed. Its own copy of each disk
-     * is filled anew and is worth nothing before lockstep. Older epochs of the VM here are ended
-     * first, as by {@link Replicas#start}. A repeat answers the same address while it lives.
+     * Starts a secondary, which then waits for its primary. The secondary consists of a storage
+     * daemon, a QEMU that accepts a migration, and a watchdog whose deadline comes from the latest
+     * lease grant. Its network output stays blocked. Its disk copies are invalid until the sync has
+     * rewritten them. Older instances of the VM on this server are terminated first, as in {@link
+     * Replicas#start}. Repeated calls return the same address while the secondary is alive.
      *
-     * <p>A mirror is a storage daemon alone, with copies of the mirrored disks. One that goes on
-     * instead of the primary opens the disks that both servers reach when it is told to.
+     * <p>A mirror has no QEMU, only a storage daemon with copies of the mirrored disks. A secondary
+     * does not open shared disks until it is told to take over from the primary.
      */
     CompletionStage<PairAddress> prepareSecondary(
             RunRight secondary, RunRight primary, PairPurpose purpose, VmSpec spec, DiskHistory diskHistory);
 
     /**
-     * Joins the running {@code primary} and the prepared {@code secondary}, while the guest runs.
-     * When it is done depends on what the second is for:
-     *
+     * Syncs the prepared {@code secondary} from the {@code primary} while the guest runs. The
+     * secondary's purpose determines when the stage completes:
      * <ul>
-     *   <li>lockstep: both are in lockstep, and the guest runs.
-     *   <li>a mirror: each write reaches both before the guest hears of it.
-     *   <li>a migration: the second has all of the guest, which is paused on both. If the second
-     *       lends its disks, the guest never runs here again.
+     * <li>Lockstep: both replicas are in lockstep and the guest is running.
+     * <li>Mirror: each write reaches both servers before it is acknowledged to the guest.
+     * <li>Migration: the secondary has the complete guest, which is paused on both servers. If the
+     * guest was already using the secondary's disks, it never runs on this server again.
      * </ul>
      *
-     * <p>After a failure the primary runs alone again, unless that is {@link
-     * HypervisorException#withRollbackFailed}. A repeat answers the same.
-     *
-     * @param progressListener told from any thread, at most once for each stage and percent
-     * @return what it did and how long each took
+     * <p>After a failure the primary runs alone again, unless the exception is marked with {@link
+     * HypervisorException#withRollbackFailed}. Repeated calls return the same result.
+     * @param progressListener called on any thread, at most once for each stage and percentage
+     * @return the steps performed and their durations
      */
     CompletionStage<List<Timing>> sync(
             RunRight primary,
@@ -56,89 +59,93 @@ public interface PairOperations {
             BiConsumer<SyncStage, Integer> progressListener);
 
     /**
-     * Done as soon as this server sees the {@code secondary} in lockstep with its primary and
-     * counts its own copies of the disks as whole, in a way that outlives this process. Does not
-     * end before that, and fails when it is nobody's second here any more. Not to be asked before
-     * the primary's server said that it was raised: of a mirror that is all there is to see.
+     * Returns a stage that completes once {@code secondary} is in lockstep with its primary and
+     * this server has durably marked its disk copies as complete. The stage has no timeout, and
+     * fails if the replica stops being a secondary. Call this method only after the primary's
+     * server has reported the sync as complete, because a mirror cannot detect completion by
+     * itself.
      */
     CompletionStage<Void> awaitLockstep(RunRight secondary, RunRight primary);
 
     /**
-     * The pair is over and {@code winner} goes on alone: as the primary that lets its secondary go,
-     * or as the secondary that is promoted. Whether it was the one or the other, and whether the
-     * raise was over, the hypervisor knows. Done when the guest runs, its output is open and {@code
-     * winner} is an ordinary running replica again. Refused without a live lease. A repeat answers
-     * the same.
-     *
-     * @return what it did and how long each took
+     * Dissolves the pair so that {@code winner} continues alone: a primary drops its secondary, and
+     * a secondary is promoted. The hypervisor determines which case applies and whether the sync
+     * had completed. The stage completes when the guest is running standalone with its output
+     * unblocked. A valid lease is required. Repeated calls return the same result.
+     * @return the steps performed and their durations
      */
     CompletionStage<List<Timing>> goSolo(RunRight winner, RunRight loser);
 
     /**
-     * The own disks of {@code primary} are outdated: its guest goes on over those that its mirror
-     * {@code mirror} keeps, and hears nothing of it. Done when it does. Its own are left as they
-     * are, whether they answer or not. A repeat answers the same. A {@link #sync} with the holder,
-     * which would send the guest there, breaks off.
+     * Transparently switches the guest to its mirror's disks because the local disks are outdated.
+     * The local disks are left untouched, whether or not they respond. A {@link #sync} that is
+     * migrating the guest to the mirror's server is aborted. Repeated calls return the same result.
      */
     CompletionStage<Void> borrowDisks(RunRight primary, RunRight mirror);
 
     /**
-     * Has the {@code primary} and its secondary pass a checkpoint now; done when they have, and
-     * fails when it is not in lockstep with that one, or they do not within a second or so.
+     * Triggers an immediate checkpoint, which copies the primary's state to the secondary. The
+     * stage fails if the two replicas are not in lockstep or the checkpoint takes more than about a
+     * second.
      */
     CompletionStage<Void> forceCheckpoint(RunRight primary, RunRight secondary);
 
     /**
-     * The node of the pair's other server is not heard any more: closes the output of {@code
-     * replica} until {@link #goSolo} (safety.md 23), for which a second one gets ready. Quick; any
-     * thread.
-     *
-     * @return whether the two have lost each other by that: a mirror is its storage daemon, not its
-     *     node, and is looked after by this side
+     * Handles the loss of heartbeats from the peer's node. The replica's network output is blocked
+     * until {@link #goSolo} is called (safety.md 23). If the replica is a secondary, it also
+     * prepares to take over. This method is thread-safe.
+     * @return whether the peer counts as lost. The result is false for a mirror, because mirroring
+     * needs only the remote storage daemon, and this server monitors that daemon directly
      */
     boolean onPeerSilent(RunRight replica);
 
     /**
-     * The VM's entity is there, and says its level by now: at level SYSTEM, and in a pair whatever
-     * the level, nothing that lockstep does not compare gets out of it (safety.md 23). Returns at
-     * once; any thread.
+     * Applies the VM's protection level. Lockstep can compare only some kinds of network traffic
+     * between the two replicas. All other output is blocked if the level is SYSTEM or the replica
+     * is part of a pair (safety.md 23). This method is thread-safe.
      */
     void setProtectionLevel(RunRight replica, ProtectionLevel level);
 
     /**
-     * The journal says that {@code replica} is in lockstep with {@code peer}. Kept with the
-     * replica, so that a later process of the node knows it. Returns at once; any thread.
+     * Notifies the hypervisor that the journal now records the pair as being in lockstep. The
+     * hypervisor retains this fact across a restart of the node process. This method is
+     * thread-safe.
      */
     void onLockstepCommitted(RunRight replica, RunRight peer);
 
-    /** Whether the replica stands for want of a lease. Quick; any thread. */
+    /**
+     * Returns whether the replica is paused because it has no lease. This method is thread-safe.
+     */
     boolean isPaused(RunRight replica);
 
     /**
-     * Whether {@code replica} runs here in lockstep with {@code peer}, is connected to it, has
-     * noticed no sign of its loss since, and knows that the journal says so (safety.md 14). Quick;
-     * any thread.
+     * Returns whether the local replica vouches for its peer, that is, confirms that the pair is
+     * intact (safety.md 14). The two replicas must be connected and in lockstep, lockstep must be
+     * committed to the journal, and there must be no sign that the peer has failed. This method is
+     * thread-safe.
      */
     boolean vouchesFor(RunRight replica, RunRight peer);
 
     /**
-     * The partner vouched for {@code replica}: like {@link Replicas#extendDeadline}, for this one alone,
-     * and only while it would vouch for its partner, too. It lets nothing start or go on alone:
-     * that needs the quorum's lease. Quick; any thread.
+     * Extends the deadline of a single replica after its peer has vouched for it (compare {@link
+     * Replicas#extendDeadline}). This has an effect only while the replica also vouches for the
+     * peer. A lease from the quorum is still required to start a replica or to continue alone. This
+     * method is thread-safe.
      */
     void extendByPeer(RunRight replica, RunRight peer, long deadline);
 
     /**
-     * This process is about to end and to start anew, and the partner's may do the same at the same
-     * time: those of this incarnation that vouch for their partners here live longer than their
-     * leases by {@code gracePeriod}, mute when these are over, see {@link
-     * dev.belay.model.LeaseTerms#NODE_RESTART_GRACE}. Blocks for a second at most.
+     * Prepares for a restart of the node process, during which the peer's node may restart too.
+     * Each replica that currently vouches for its peer may then outlive its lease by the grace
+     * period. Its network output is still blocked when the lease expires (see {@link
+     * dev.belay.model.LeaseTerms#NODE_RESTART_GRACE}). Only replicas of the given server
+     * incarnation are affected. This method blocks for up to a second.
      */
     void extendForNodeRestart(Incarnation incarnation, Duration gracePeriod);
 
     /**
-     * Whether {@link #extendForNodeRestart} of an earlier process lets this replica live longer still. Quick;
-     * any thread.
+     * Returns whether the previous node process called {@link #extendForNodeRestart} and that
+     * extension is still in effect. This method is thread-safe.
      */
     boolean isInRestartGracePeriod(RunRight replica);
 }

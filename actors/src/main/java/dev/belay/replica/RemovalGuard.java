@@ -3,16 +3,19 @@ package dev.belay.replica;
 import java.io.IOException;
 import java.util.Set;
 
-/** Keeps restores away from a backup while it is being deleted (safety.md 33). Blocks. */
+/** Prevents restores from using a backup while it is being deleted (safety.md 33). */
 public interface RemovalGuard {
-    /** For backups that no cluster uses. */
+    /** A guard that permits every removal. It is for backups that no cluster uses. */
     RemovalGuard NONE = (_, removal) -> removal.run(Set.of());
 
-    /** Deletes a backup, unless it is among the directories that are needed. */
+    /** Deletes a backup, unless its directory is in {@code neededDirectories}. */
     interface Removal {
         void run(Set<String> neededDirectories) throws IOException;
     }
 
-    /** Fails without running the removal if the cluster cannot tell what is needed. */
+    /**
+     * Runs the removal, or fails without running it if the cluster cannot determine which backups
+     * are needed. This method blocks.
+     */
     void remove(String directory, Removal removal) throws IOException;
 }

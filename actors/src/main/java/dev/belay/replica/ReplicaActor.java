@@ -28,9 +28,11 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One VM's replica on this server: asks {@link ReplicaStateMachine} and carries out what it says. Of what
- * it knows only the floor survives the process; the rest comes from what the hypervisor found
- * running. It waits for the disk, so it runs on threads for that.
+ * Manages a VM's replica (its process on this server) by feeding inputs to {@link
+ * ReplicaStateMachine} and executing the resulting commands. The only persistent state is the epoch
+ * floor: the highest instance number that has been used on this server. It prevents old instances
+ * from starting again. All other state is rebuilt from the running processes. This actor performs
+ * disk I/O and therefore runs on a blocking dispatcher.
  */
 public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     private final Replicas replicas;
@@ -42,10 +44,11 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     private ReplicaState state;
 
     /**
-     * @param epochFloor as {@code epochFloorStore} has it
-     * @param heartbeats listens to the other one of a pair
-     * @param hasValidLease whether the server holds a live lease for its incarnation; any thread
-     * @param sendToEntity sends to the VM's entity
+     * Creates the actor's behavior.
+     * @param hasValidLease reports whether the server currently has permission to run VMs; must be
+     * thread-safe
+     * @param sendToEntity sends an input to the VM's entity, which is the cluster-wide actor that
+     * manages the VM
      */
     public static Behavior<ReplicaInput> create(
             VmName vm,
@@ -108,7 +111,10 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
         return this;
     }
 
-    /** Only a question has the hypervisor looked at: a guest's trouble may be read from a file. */
+    /**
+     * Builds the state machine's context. The hypervisor is inspected only if the input is a query,
+     * because the check for guest problems may read a file.
+     */
     private ReplicaContext buildContext(ReplicaInput input) {
         var runRight = input.runRight();
         boolean isQuery =
@@ -123,8 +129,9 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     }
 
     /**
-     * Listens to the partner of a pair, but not while the hypervisor raises it: that tells the end
-     * itself.
+     * Starts or stops heartbeat monitoring when the active pair (this replica and its peer on
+     * another server) changes. A pair is not monitored during its initial sync, because the
+     * hypervisor already reports a failed sync.
      */
     private void updateHeartbeats(ReplicaState previousState, Optional<ActivePair> newPair) {
         var oldPair = previousState.activePair();
@@ -194,9 +201,9 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     }
 
     /**
-     * Reports lockstep once this server has seen it and both servers hear each other. If it were
-     * stored earlier, the first silence would part them. If lockstep never comes, nothing is
-     * reported here.
+     * Reports that the secondary is in sync, once the hypervisor confirms this and heartbeats flow
+     * in both directions. With an earlier report, the first heartbeat could time out and split the
+     * new pair. Nothing is reported if the sync never completes.
      */
     private void awaitSync(RunRight runRight, RunRight primary) {
         var self = getContext().getSelf();

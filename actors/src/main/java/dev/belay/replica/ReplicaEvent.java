@@ -3,31 +3,39 @@ package dev.belay.replica;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.model.RunRight;
 
-/** What a hypervisor notices of a replica by itself. */
+/**
+ * An unsolicited event from the hypervisor about a replica, which is a VM's process on this server.
+ */
 public sealed interface ReplicaEvent {
     RunRight runRight();
 
-    /** The process is gone. */
     record Exited(RunRight runRight, Cause cause, String detail) implements ReplicaEvent {}
 
-    /** The guest's kernel panicked; QEMU holds it paused. */
+    /** The guest's kernel panicked, and QEMU has paused the guest. */
     record Panicked(RunRight runRight) implements ReplicaEvent {}
 
     /**
-     * The guest of a replica that leads in lockstep switched itself off: its QEMU stands, so that
-     * the other one does not take its end for a loss.
+     * The guest has powered off while running in lockstep on two servers. The primary's QEMU pauses
+     * instead of exiting, because the secondary would mistake an exit for a failure.
      */
     record PoweredOff(RunRight runRight) implements ReplicaEvent {}
 
-    /** A disk failed and QEMU paused the guest before it noticed. */
+    /** A disk failed, and QEMU paused the guest instead of passing the error to it. */
     record DiskFailed(RunRight runRight, String disk, String reason) implements ReplicaEvent {}
 
-    /** The disks on this server do not answer now; the mirror's may. */
+    /**
+     * The VM's disks on this server are not responding. Their copies on the mirror server may still
+     * work.
+     */
     record DiskUnresponsive(RunRight runRight, String reason) implements ReplicaEvent {}
 
-    /** The other half is gone or does not answer; the output of this one is closed. */
+    /**
+     * The peer replica has terminated or is unresponsive. This replica's network output is blocked.
+     */
     record PeerLost(RunRight runRight, RunRight peer, String reason) implements ReplicaEvent {}
 
-    /** A half's QEMU lives, and it or its disk does not answer. */
+    /**
+     * A lockstep replica's QEMU process still exists, but the process or its disk is unresponsive.
+     */
     record Hung(RunRight runRight, String reason) implements ReplicaEvent {}
 }

@@ -5,7 +5,10 @@ import dev.belay.decision.replica.ReplicaInput;
 import dev.belay.decision.replica.ReplicaState;
 import java.util.Optional;
 
-/** What a hypervisor found or noticed, as a replica's actor is told it. */
+/**
+ * Converts the hypervisor's status reports and events into inputs for the state machine of a
+ * replica (a VM's process on this server).
+ */
 public final class ReplicaInputs {
     private ReplicaInputs() {}
 
@@ -15,7 +18,9 @@ public final class ReplicaInputs {
     }
 
     /**
-     * How far a raise was that an earlier process began, the hypervisor knows: it is asked again.
+     * Converts the role of a replica that was discovered after a node restart. A primary is treated
+     * as still syncing to its secondary. That makes the state machine query the hypervisor for the
+     * outcome of the sync.
      */
     private static ReplicaState.PairRole toStateRole(PairRole pairRole) {
         return switch (pairRole) {

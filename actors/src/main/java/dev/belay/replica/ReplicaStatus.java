@@ -3,9 +3,8 @@ package dev.belay.replica;
 import dev.belay.model.RunRight;
 
 /**
- * A replica on this server, as its hypervisor sees it.
- *
- * @param detail for people: pid, exit status, signal
+ * The status of a replica (a VM's process on this server), as reported by its hypervisor.
+ * @param detail text for display, such as the PID, exit status or signal
  */
 public record ReplicaStatus(RunRight runRight, boolean running, String detail, PairRole pairRole) {
     public ReplicaStatus(RunRight runRight, boolean running, String detail) {

@@ -15,103 +15,111 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 
 /**
- * Runs replicas on this server: starts and ends them, and has them live by its lease. Every call is
- * idempotent by (vm, epoch), never blocks its caller and fails with {@link HypervisorException}
- * when it could not be done. Replicas outlive this process and are found again by {@link #reattach}.
+ * Starts and stops the replicas (VM processes) on this server. Replicas may run only while the
+ * server has a lease from the cluster; a watchdog process pauses or kills each replica when the
+ * lease expires. A {@link RunRight} identifies a replica by its VM, its epoch (instance number),
+ * its server and the server's incarnation (generation number).
+ *
+ * <p>All methods are idempotent per VM and epoch, do not block, and fail with {@link
+ * HypervisorException}. Replicas outlive the node process, and {@link #reattach} finds them again.
  */
 public interface Replicas {
     /**
-     * Starts the replica: storage daemon, leash armed with the newest grant, QEMU; done when the
-     * guest's CPUs run. A repeat for a running (vm, epoch) answers its status. An older epoch of
-     * the VM that still runs here is killed and its exports closed first. Refused without a live
-     * lease for the right's incarnation (safety.md 11).
-     *
-     * @param diskHistory before its guest ran for the first time mirrored disks are made; afterwards it is
-     *     refused where one is missing. What an earlier VM of that name left here is set aside
+     * Starts a replica's storage daemon, watchdog and QEMU. The watchdog's deadline comes from the
+     * latest lease grant. The stage completes when the guest's CPUs are running. If the replica is
+     * already running, its status is returned. Any older replica of the VM on this server is killed
+     * first, and its disk exports are closed. A valid lease for the incarnation is required
+     * (safety.md 11).
+     * @param diskHistory determines how mirrored disks are handled. They are created if the guest
+     * has never run; otherwise the start fails if a disk is missing. Disks that belong to an
+     * earlier VM of the same name are moved aside
      */
     CompletionStage<ReplicaStatus> start(RunRight runRight, VmSpec spec, DiskHistory diskHistory);
 
     /**
-     * Ends every replica of the VM with an epoch up to {@code maxEpoch}; done when their processes are
-     * gone, their exports closed and their taps removed. Done at once if nothing is there.
-     *
-     * @return that a guest which was asked had to be killed, and why; for people
+     * Stops all replicas of the VM up to the given epoch, if there are any. The stage completes
+     * when their processes have exited, their exports are closed and their tap devices are removed.
+     * @return a user-facing explanation if a guest did not shut down and had to be killed
      */
     CompletionStage<Optional<String>> stop(VmName vm, Epoch maxEpoch, StopMode mode);
 
     /**
-     * Finds the replicas that an earlier process of this node left running, with those that ended
-     * meanwhile.
+     * Finds the replicas that an earlier node process left running, including any that have since
+     * exited.
      */
     CompletionStage<List<ReplicaStatus>> reattach();
 
-    /**
-     * Kills everything that Belay ever started here and closes all exports; done when it is all
-     * gone.
-     */
+    /** Kills all processes that Belay has started on this server and closes all exports. */
     CompletionStage<Void> killAll();
 
     /**
-     * Sets aside all mirrored disks that lie here: they are of VMs of an earlier cluster, and the
-     * journal cannot tell whose copy of them is the newest. No VM takes them by itself then.
+     * Moves all local mirrored disks aside so that no VM uses them automatically. This is needed if
+     * the disks come from an earlier cluster, because the current journal does not record which
+     * copy is the newest.
      */
     CompletionStage<Void> moveDisksAside();
 
     /**
-     * This machine was set back to an earlier state: mirrored disks that lie here are older than
-     * the journal knows. No VM starts from them, until they are filled anew from a newer copy.
+     * Marks all local mirrored disks as outdated because this machine was rolled back to an earlier
+     * state. No VM starts from them until they have been resynced from a newer copy.
      */
     CompletionStage<Void> invalidateDisks();
 
     /**
-     * Nothing runs here any more, and the machine is shut down: copies of disks that VMs left here
-     * count after its next boot, too, so that only what changes meanwhile has to be copied.
+     * Marks the local disk copies as still usable after the next boot, so that they need only an
+     * incremental resync. This method is called during machine shutdown, after all replicas have
+     * stopped.
      */
     CompletionStage<Void> preserveDiskCopies();
 
-    /** All that run now. */
     List<ReplicaStatus> runningReplicas();
 
     /**
-     * What is wrong with the guest of a replica that runs, as far as that is seen from outside: it
-     * restarts itself again and again, say. For people. May read a file.
+     * Returns a user-facing description of an externally visible problem with a running guest, such
+     * as a reboot loop. This method may read a file.
      */
     Optional<String> guestProblem(RunRight replica);
 
     /**
-     * Puts these media into the CD drives of a guest that runs here alone, unless they are there.
-     * Said again and again. Returns at once; {@link #guestProblem} tells of a medium that stays out.
+     * Inserts ISOs into a guest's CD drives, unless they are already inserted. The guest must have
+     * no second replica. This method is called repeatedly and returns immediately; {@link
+     * #guestProblem} reports failures.
      */
     void insertIsos(RunRight replica, List<CdromSpec> drives);
 
     /**
-     * A lease was granted: extends the leashes and opens the output of that incarnation's replicas
-     * until {@code deadline}, in nanoseconds of CLOCK_BOOTTIME. Called from the lease keeper's
-     * thread; quick.
+     * Applies a lease grant to all replicas of the incarnation. They may run and send network
+     * output until {@code deadline} (nanoseconds on CLOCK_BOOTTIME). This method is called on the
+     * lease renewal thread and must return quickly.
      */
     void extendDeadline(Incarnation incarnation, long deadline);
 
     /**
-     * Nobody knows any more how long the leases last that were granted so far: all guests are muted
-     * and stand until {@link #extendDeadline} is called again. One with a shared disk, which would be
-     * killed for that, only is muted. Any thread; quick.
+     * Pauses all guests and blocks their network output until the next call to {@link
+     * #extendDeadline}. Call this method when earlier lease grants can no longer be trusted. A
+     * guest with a shared disk keeps running with its output blocked, because its watchdog would
+     * kill it instead of pausing it. This method is thread-safe.
      */
     void pauseAll();
 
     /**
-     * News of replicas go to {@code listener}, any thread. One observer; set before anything else.
+     * Sets the single listener for replica events. The listener may be called on any thread, and
+     * must be set before any other method is called.
      */
     void setListener(Consumer<ReplicaEvent> listener);
 
     /**
-     * Grows the disks of a guest that runs here alone to at least these sizes. Fails if that is not
-     * possible now; {@link #guestProblem} tells why.
+     * Grows a guest's disks to at least the given sizes. The guest must have no second replica. If
+     * the disks cannot grow at present, the stage fails and {@link #guestProblem} reports the
+     * reason.
      */
     CompletionStage<Void> growDisks(RunRight replica, List<DiskSpec> disks);
 
-    /** Whether a job of this kind is reading that VM's disks here. Returns at once. */
+    /** Returns whether a job of this kind is reading the VM's disks on this server. */
     boolean isJobRunning(DiskJob job);
 
-    /** Makes a start fail if it copies or merges a disk, or is queued for that. Returns at once. */
+    /**
+     * Aborts a pending {@link #start} if it is copying or merging a disk, or is queued to do so.
+     */
     void cancelCopy(RunRight runRight);
 }

@@ -15,93 +15,111 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
-/**
- * What can be seen of this server: what it can run, its disks, and what its guests say and cost.
- */
+/** Provides access to this server's capabilities, disks, guest consoles and resource usage. */
 public interface ServerInspector {
     /**
-     * What the server lacks to run anything at all (QEMU missing, say), in sentences for the
-     * operator; empty when fit.
+     * Returns the problems that prevent this server from running VMs at all, such as a missing
+     * QEMU. Each is a message for the operator.
      */
     List<String> problems();
 
-    /** What the server runs VMs with, as far as that is known by now. Quick; any thread. */
+    /**
+     * Returns the server's QEMU details, if they are known yet. This method is thread-safe and does
+     * not block.
+     */
     Optional<QemuInfo> qemu();
 
     QemuBuilds qemuBuilds();
 
     ImageStore images();
 
-    /** Whether this spec can run on this server now. */
+    /** Checks whether the VM can currently run on this server. */
     CompletionStage<EligibilityReport> eligibilityOf(VmSpec spec);
 
     /**
-     * The problems of {@link #eligibilityOf}, for somebody who asks all the time: what only a program can see
-     * may be some minutes old.
+     * Returns the same problems as {@link #eligibilityOf}, but is cheap enough to poll. Results
+     * that require an external program are cached for a few minutes.
      */
     CompletionStage<List<String>> recheckEligibility(VmSpec spec);
 
-    /** The files of mirrored disks on this server, also those that no VM has any more. */
+    /** Lists the files of mirrored disks on this server, including orphaned disks. */
     CompletionStage<List<DiskFile>> diskFiles();
 
-    /** Removes a file for good. Fails when something that runs here uses it; done if it is gone. */
+    /**
+     * Deletes a disk file permanently. The stage fails if the file is in use, and succeeds if it
+     * does not exist.
+     */
     CompletionStage<Void> remove(DiskFile file);
 
     /**
-     * What a VM's guest wrote last to its console here, whether or not it still runs; empty:
-     * nothing that is still there.
+     * Returns the latest console output that this server has for the VM, whether or not the VM is
+     * still running.
      */
     CompletionStage<Optional<ConsoleLog>> consoleLog(VmName vm);
 
     /**
-     * Opens a door of a guest that runs here, and is no second copy. Fails with a sentence for
-     * people when that cannot be.
+     * Opens an endpoint of a guest on this server. This server must not be the VM's secondary
+     * (standby). A failure carries a user-facing message.
      */
     CompletionStage<GuestChannel> open(VmName vm, GuestEndpoint endpoint);
 
     /**
-     * Begins to save the mirrored disks of a VM on this server, as they are now. The line tells how
-     * far it is. Fails with a sentence for people.
+     * Starts a point-in-time backup of a VM's mirrored disks. The channel reports progress. A
+     * failure carries a user-facing message.
      */
     CompletionStage<GuestChannel> backUp(BackupJob job);
 
-    /** What lockstep costs the VMs that run here first, as last measured; quick, any thread. */
+    /**
+     * Returns the latest statistics for each lockstep VM whose primary runs on this server. This
+     * method is thread-safe and does not block.
+     */
     List<LockstepStatistics> lockstepStatistics();
 
     /**
-     * How long the clock of a guest here has stood since its agent last set it. It is empty unless
-     * that is a second or more and the agent has failed to mend it; quick, any thread.
+     * Returns how far a guest's clock has fallen behind since the guest agent last set it. A value
+     * is present only if the lag is at least a second and the agent has failed to correct it. This
+     * method is thread-safe and does not block.
      */
     Optional<Duration> clockLag(VmName vm);
 
     /**
-     * How long those that {@link PairOperations#sync} copies from here will still take until they are
-     * whole, as far as that is known; quick, any thread.
+     * Returns the estimated time left for each outgoing {@link PairOperations#sync}, where known.
+     * This method is thread-safe and does not block.
      */
     Map<VmName, Duration> remainingSyncTimes();
 
-    /** Returns the progress of the copies that VMs on this server wait for. Quick; any thread. */
+    /**
+     * Returns the progress of the copy operations that local VMs are waiting for. This method is
+     * thread-safe and does not block.
+     */
     Map<VmName, TransferProgress> transfers();
 
-    /** Returns the problems that only this server knows about. Quick; any thread. */
+    /**
+     * Returns the problems that are visible only on this server. This method is thread-safe and
+     * does not block.
+     */
     List<Concern> concerns(ServerName self);
 
     /**
-     * Compares a running VM's disk copies. Ask the mirror or secondary first, which only prepares
-     * and returns an empty line. The primary's line reports progress and the result.
+     * Compares a running VM's disk copies on two servers. Call this method first on the mirror or
+     * secondary server, where it only prepares the comparison and returns an empty channel. Then
+     * call it on the primary server, where the channel reports progress and the result.
      */
     CompletionStage<GuestChannel> verify(RunRight replica, boolean repair);
 
     BackupStore backups();
 
-    /** Whether a backup, snapshot or resize is using this VM's disks here. */
+    /** Returns whether a backup, snapshot or resize is using the VM's disks on this server. */
     boolean hasRunningDiskJob(VmName vm);
 
-    /** Reads the load counters of the server and its VMs into {@link #loadHistory}. Blocks. */
+    /**
+     * Reads the load counters of the server and its VMs into {@link #loadHistory}. This method
+     * blocks.
+     */
     void sampleLoad();
 
     LoadHistory loadHistory();
 
-    /** The bridges that VMs can be attached to. */
+    /** Lists the bridges that VMs can be attached to. */
     CompletionStage<List<String>> bridges();
 }

@@ -2,22 +2,23 @@ package dev.belay.replica;
 
 import java.time.Duration;
 
-/** How a replica is ended. */
+/** How a VM's process is stopped. */
 public enum StopMode {
     /**
-     * Ask the guest to power off until it does; kill it when the time is over that its VM has for
-     * that.
+     * Repeatedly asks the guest to power off, and kills it when the VM's shutdown timeout expires.
      */
     SHUTDOWN,
     /**
-     * Ask the guest likewise, but wait no longer than {@link #SERVER_SHUTDOWN_TIMEOUT}: the server is shut down.
+     * Used when the server itself is shutting down. It works like {@link #SHUTDOWN}, but waits at
+     * most {@link #SERVER_SHUTDOWN_TIMEOUT}.
      */
     LEAVE,
-    /** Kill QEMU without asking the guest. */
+    /** Kills QEMU without notifying the guest. */
     KILL;
 
     /**
-     * A server that is shut down has other things to end, too, and is itself killed after a while.
+     * This timeout is short because the node process has further shutdown steps to complete before
+     * the operating system kills it.
      */
     public static final Duration SERVER_SHUTDOWN_TIMEOUT = Duration.ofSeconds(30);
 }

@@ -1,4 +1,7 @@
-/** Runs VM instances: the Hypervisor interface and the actor that drives it. */
+/**
+ * Runs replicas (the VM processes on this server). Contains the hypervisor interfaces and the
+ * actors that call them.
+ */
 @NullMarked
 package dev.belay.replica;
 

@@ -16,8 +16,8 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
- * Has one sensor look again and again, and tells how its parts are: first when it is known, then
- * when that changes. The sensor has a thread of its own, which may hang for as long as a part does.
+ * Polls a {@link Sensor} and reports the state of its components, initially and on every change.
+ * The sensor runs on a dedicated thread because it may block for as long as a component hangs.
  */
 final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
     sealed interface Message {}
@@ -36,7 +36,7 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
     private boolean pollInProgress;
     private boolean lastPollFailed;
 
-    /** Looks in a row without an answer. */
+    /** The number of consecutive intervals in which the pending poll has not returned. */
     private int missedPolls;
 
     static Behavior<Message> create(
@@ -94,7 +94,10 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
         return transitionTo(stateMachine.onReadings(components));
     }
 
-    /** That hangs nobody, but nothing was seen. */
+    /**
+     * Counts a failed poll as one missing reading. Only a hanging poll accumulates missing
+     * readings.
+     */
     private Behavior<Message> onPollFailed(Throwable cause) {
         pollInProgress = false;
         missedPolls = 0;
@@ -110,7 +113,10 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
         return onMissingReading(missedPolls);
     }
 
-    /** Of parts that nobody has seen yet there is nothing to tell, not even that there are none. */
+    /**
+     * Withholds the first report while no component is known, because an empty list would mean that
+     * no components exist.
+     */
     private Behavior<Message> onMissingReading(int missingReadings) {
         return !hasReported && stateMachine.reportedComponents().isEmpty() ? this : transitionTo(stateMachine.onSensorTimeout(missingReadings));
     }

@@ -12,39 +12,44 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * Lets this server be cut off for a drill, and sees to it that only one is at a time. Whoever wants
- * a drill first has the server get ready, then asks all others whether they are free. So of two who
- * want one at the same moment, at least one hears of the other.
+ * Isolates this server from the other nodes for a failover drill, and ensures that only one server
+ * is isolated at a time. The node that starts a drill first reserves the target server, and then
+ * checks that no other server is reserved. If two nodes start drills concurrently, at least one of
+ * them therefore detects the conflict.
  *
- * <p>The cut is all that differs from an ordinary day. What follows from it, leases, leashes and
- * the journal decide, as for any server that falls silent.
+ * <p>Isolation is the only special step in a drill. The cluster then reacts as it would to any
+ * unresponsive server.
  */
 public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
-    /** Child of the guardian, so that any node can address it without a registry. */
+    /**
+     * This actor's name as a child of the guardian. Other nodes use the name to address the actor
+     * by path.
+     */
     public static final String ACTOR_NAME = "drills";
 
-    /** Several times as long as a failover with a boot takes. */
+    /** The isolation lasts several times as long as a failover and the subsequent guest boot. */
     public static final Duration ISOLATION_DURATION = Duration.ofSeconds(60);
 
-    /** A server that is ready, and is not cut off by then, is free again. */
+    /** A reservation expires unless the isolation starts within this time. */
     private static final Duration RESERVATION_TIMEOUT = Duration.ofSeconds(10);
 
-    /** The kernel counts the time of a cut itself, and is done with it by then. */
+    /** By this time, the kernel's own timer has ended the isolation. */
     private static final Duration CLEANUP_DELAY = ISOLATION_DURATION.plusSeconds(1);
 
     public sealed interface Message {}
 
-    /** May this server be cut off? If so, it takes no other drill for a moment. */
+    /** Checks whether this server can be isolated and, if so, briefly reserves it for the drill. */
     public record Prepare(ActorRef<Consent> replyTo) implements Message {}
 
-    /** Is there no drill of this server, nor one that is about to begin? */
+    /** Checks that no drill is running or about to start on this server. */
     public record CheckIdle(ActorRef<Consent> replyTo) implements Message {}
 
-    /** Now. There is no answer, as nobody would hear it. */
+    /** Starts the isolation. There is no reply, because an isolated server cannot send any. */
     public record Isolate() implements Message {}
 
     /**
-     * @param refusal why not; empty: yes
+     * This server's reply to a drill request.
+     * @param refusal the reason for refusing, or empty if the drill may proceed
      */
     public record Consent(Optional<String> refusal) {}
 
@@ -55,7 +60,6 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
     private final TimerScheduler<Message> timers;
     private final NetworkIsolation isolation;
 
-    /** Until when this server is kept for a drill. */
     private TimeMark reservedUntil = TimeMark.now();
 
     private boolean prepared;
@@ -71,7 +75,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
         context.setLoggerName(DrillActor.class);
         this.timers = timers;
         this.isolation = isolation;
-        // An earlier process may have ended while it was cut off.
+        // An earlier node process may have exited during a drill.
         scheduleCleanup();
     }
 
@@ -134,12 +138,15 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
                 });
     }
 
-    /** A later call takes the place of an earlier one, which would end a new drill too early. */
+    /** Replaces any pending cleanup timer, which would otherwise end a new drill too early. */
     private void scheduleCleanup() {
         timers.startSingleTimer(new CleanUp(), CLEANUP_DELAY);
     }
 
-    /** What is left drops nothing any more. */
+    /**
+     * Removes the expired packet filter rules. A failure is harmless because expired rules drop no
+     * packets.
+     */
     private void cleanUp() {
         var log = getContext().getLog();
         isolation

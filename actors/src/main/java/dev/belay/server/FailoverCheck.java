@@ -25,24 +25,25 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
- * Looks again and again whether this server could start the VMs that it may have to take, one after
- * the other, and tells what it lacks. A VM that is new or has changed is looked at at once.
+ * Periodically checks whether this server could start the VMs that might fail over to it. The actor
+ * checks one VM at a time and reports any missing prerequisites. New and changed VMs are checked
+ * immediately.
  */
 final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     sealed interface Message {}
 
-    /** The server's node sends this every second or so, while it may run VMs. */
+    /** Sent about once per second while this server is allowed to run VMs. */
     record Tick() implements Message {}
 
     private record CheckCompleted(Candidate candidate, List<String> problems) implements Message {}
 
-    /** What was seen must not be much older, as the server may have to take over at any moment. */
+    /** Results must stay fresh, because the server may have to take over at any moment. */
     private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(10);
 
-    /** A look at storage that is away would last for ever. */
+    /** Without a timeout, a check could block forever on unavailable storage. */
     private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(20);
 
-    /** The journal keeps what is told, so that is cut at some sentences. */
+    /** Summaries are truncated because the journal stores them. */
     private static final int MAX_SUMMARY_LENGTH = 600;
 
     private record CheckResult(Candidate candidate, String problems, long checkedAtNanos) {}
@@ -54,13 +55,12 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     private final Duration checkTimeout;
     private final Map<VmName, CheckResult> results = new HashMap<>();
 
-    /** To be looked at, the longest unseen first. */
+    /** The VMs still to check in this round, least recently checked first. */
     private final Deque<Candidate> dueCandidates = new ArrayDeque<>();
 
-    /** The latest look at each; one that was given up may still hang. */
+    /** The latest check of each VM. A check that has timed out may still be blocked. */
     private final Map<VmName, CompletableFuture<List<String>>> pendingChecks = new HashMap<>();
 
-    /** Those of the last round, and when the next look at one of them is due. */
     private List<Candidate> lastCandidates = List.of();
 
     private long nextRoundAtNanos = System.nanoTime();
@@ -68,12 +68,12 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     private boolean checkInProgress;
     private long lastReportedAtNanos = System.nanoTime();
 
-    /** Empty: nothing was told yet. */
     private Optional<Map<VmName, String>> lastReport = Optional.empty();
 
     /**
-     * @param check what keeps this server from starting it; cheap
-     * @param listener told when that changes, and again now and then
+     * Creates the actor's behavior.
+     * @param check returns the problems that prevent this server from starting a VM; must be cheap
+     * @param listener receives each VM's problems, both periodically and whenever they change
      */
     static Behavior<Message> create(
             Supplier<List<Candidate>> candidates,
@@ -116,7 +116,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
                 .build();
     }
 
-    /** Begins a round, unless one goes on or none is due. */
+    /** Starts a round of checks, unless a round is in progress or none is due. */
     private Behavior<Message> startRound() {
         if (checkInProgress) {
             return this;
@@ -181,7 +181,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
         }
         var previous = pendingChecks.get(name);
         if (previous != null && !previous.isDone()) {
-            // Another one would hang, too, and hold one more thread.
+            // A second check would hang too, and tie up another thread.
             getContext().getSelf().tell(new CheckCompleted(candidate, timeoutProblems()));
             return;
         }
@@ -208,7 +208,8 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
             }
         });
         long now = System.nanoTime();
-        // Half of a quick first round would take back what an earlier process told.
+        // The first report waits for a full round. A partial report would clear problems that the
+        // previous node process reported.
         boolean changed = lastReport.map(previous -> !previous.equals(problemsByVm)).orElse(dueCandidates.isEmpty());
         if (changed || now - lastReportedAtNanos >= recheckInterval.toNanos()) {
             lastReportedAtNanos = now;

@@ -3,19 +3,24 @@ package dev.belay.server;
 import dev.belay.model.ServerName;
 import java.util.concurrent.CompletableFuture;
 
-/** Switches servers off for good: an IPMI board, a switched power strip, a hypervisor below. */
+/**
+ * Cuts the power to a failed server, for example through IPMI, a switched power strip or the
+ * hypervisor that hosts the server.
+ */
 public interface FenceAgent {
     /**
-     * @param poweredOff it was switched off and that was confirmed; less is no proof (safety.md 15)
+     * The outcome of a power-off attempt.
+     * @param poweredOff whether the server is confirmed to be off; an unconfirmed command does not
+     * count as fencing (safety.md 15)
      */
     record Result(boolean poweredOff, String detail) {}
 
-    /** Whether there is an agent for this server at all. */
+    /** Returns whether an agent is configured for the server. */
     boolean handles(ServerName server);
 
     /**
-     * Bounded in time; ends with a result in any case, unless it is cancelled: then whatever was
-     * not done yet is not done any more.
+     * Powers off the server. Unless the future is canceled, it completes normally within a bounded
+     * time. Canceling it aborts the remaining steps.
      */
     CompletableFuture<Result> powerOff(ServerName server);
 }

@@ -18,19 +18,21 @@ import org.apache.pekko.stream.javadsl.StreamRefs;
 import org.apache.pekko.util.ByteString;
 
 /**
- * A {@link GuestChannel} that another node uses. Whoever reads slowly holds up the guest's side, and
- * nobody's memory fills.
- *
- * @param fromGuest what the guest sends
- * @param toGuest takes what people type
+ * Wraps a {@link GuestChannel} in Pekko streams so that another node can use it. A slow reader
+ * applies backpressure to the channel, so memory use is bounded.
+ * @param fromGuest the guest's output
+ * @param toGuest accepts the user's input
  */
 public record GuestStreams(
         Source<ByteString, NotUsed> fromGuest, Sink<ByteString, NotUsed> toGuest) {
-    /** A line waits for its guest; no thread of the actors may do that. */
+    /** Channel calls block, so they must not run on an actor dispatcher. */
     private static final Executor BLOCKING_EXECUTOR =
             task -> Thread.ofVirtual().name("guest-line").start(task);
 
-    /** Offers the line to whoever asked for it. Unless that one comes soon, the line is closed. */
+    /**
+     * Exposes the channel as stream refs. The channel is closed unless the requester subscribes
+     * soon.
+     */
     static ServerQueryHandler.ChannelOpened publish(GuestChannel channel, ActorSystem<?> system) {
         var resolver = StreamRefResolver.get(system);
         var sourceRef = source(channel).runWith(StreamRefs.sourceRef(), system);
@@ -39,7 +41,7 @@ public record GuestStreams(
                 Optional.empty(), resolver.toSerializationFormat(sourceRef), resolver.toSerializationFormat(sinkRef));
     }
 
-    /** What another node has offered. */
+    /** Connects to streams that another node has published. */
     public static GuestStreams of(ServerQueryHandler.ChannelOpened opened, ActorSystem<?> system) {
         var resolver = StreamRefResolver.get(system);
         return new GuestStreams(
@@ -47,7 +49,10 @@ public record GuestStreams(
                 resolver.<ByteString>resolveSinkRef(opened.toGuest()).getSink());
     }
 
-    /** What comes, for somebody who says nothing. Whoever stops listening closes the line. */
+    /**
+     * Returns the output for a consumer that sends no input. Canceling the source closes the
+     * channel.
+     */
     public Source<ByteString, NotUsed> readOnlySource() {
         return Source.<ByteString>maybe()
                 .mapMaterializedValue(_ -> NotUsed.getInstance())

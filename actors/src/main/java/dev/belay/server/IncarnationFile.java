@@ -11,29 +11,35 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The incarnation that this server was given last, with the boot in which it was, and whether it
- * was ended since, and the terms of its leases: one line, written whole or not at all.
- *
- * @param leaseTerms of the leases of the incarnations that are saved
+ * Stores this server's latest incarnation (generation number). The file also records the boot in
+ * which the incarnation was assigned, and whether the incarnation has ended. It is a single line
+ * that is written atomically.
+ * @param leaseTerms the timing settings for the server's lease (its permission to run VMs), which
+ * are stored with each entry
  */
 public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
     private static final String CLEANED_UP_TOKEN = "clean";
     private static final String LEASE_PREFIX = "lease=";
 
     /**
-     * @param cleanedUp everything that it ran was killed and that was or may have been said: it is
-     *     never used again
+     * A stored incarnation.
+     * @param cleanedUp whether all VMs of the incarnation have been killed. If so, the cluster may
+     * already have been notified, and the incarnation must never be used again
      */
     public record Entry(String bootId, Incarnation incarnation, boolean cleanedUp) {
-        /** What may be renewed before anything else happens: its replicas may still run. */
+        /**
+         * Returns the stored incarnation if its VMs may still be running, and {@link
+         * Incarnation#NONE} otherwise. The node may renew that incarnation's lease immediately at
+         * startup.
+         */
         public Incarnation renewableIncarnation(String currentBootId) {
             return bootId.equals(currentBootId) && !cleanedUp ? incarnation : Incarnation.NONE;
         }
     }
 
     /**
-     * Empty when there is none, or none that can be read: the server then asks as one that knows
-     * nothing.
+     * Returns the stored entry, or empty if the file is missing or unreadable. In that case the
+     * server joins without a previous incarnation.
      */
     public Optional<Entry> read() {
         try {
@@ -50,8 +56,8 @@ public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
     }
 
     /**
-     * Why what was saved cannot be held with the terms that this node has now; empty: it can, or
-     * was saved by a version that did not write them.
+     * Returns the stored lease terms if they differ from this node's current terms. The result is
+     * empty if they match or the file is from a version that did not store them.
      */
     public Optional<String> conflictingLeaseTerms() {
         try {
@@ -78,7 +84,7 @@ public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
                         leaseTerms.margin().toMillis());
     }
 
-    /** On the disk when this returns. */
+    /** Stores the entry durably before returning. */
     public void write(Entry entry) {
         try {
             DurableFile.write(

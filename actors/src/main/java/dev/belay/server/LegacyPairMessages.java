@@ -5,8 +5,8 @@ import dev.belay.model.RunRight;
 import dev.belay.replica.PairHeartbeats;
 
 /**
- * What {@link PairHeartbeats} of different servers say to each other in the first cluster version:
- * {@link ServerNode} gets it and hands it on.
+ * The wire format of {@link PairHeartbeats} messages in cluster version 1. These messages are
+ * addressed to {@link ServerNode}, which converts and forwards them.
  */
 public final class LegacyPairMessages {
     private LegacyPairMessages() {}

@@ -4,17 +4,19 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
-/** Keeps this server from hearing the other nodes, and them from hearing it. */
+/**
+ * Blocks traffic between this server and the other nodes, in both directions, for a failover drill.
+ */
 public interface NetworkIsolation {
-    /** Why that cannot be done here; empty: it can. */
+    /** Returns the reason why this server cannot be isolated, or empty if it can. */
     CompletionStage<Optional<String>> checkPrerequisites();
 
     /**
-     * From now on they hear nothing of each other. The kernel ends that by itself after this time,
-     * whatever becomes of this process.
+     * Starts the isolation. The kernel ends it after the given duration, even if this process
+     * exits.
      */
     CompletionStage<Void> isolate(Duration duration);
 
-    /** Removes what is left of one that is over. */
+    /** Removes the filter rules of an expired isolation. */
     CompletionStage<Void> cleanUp();
 }

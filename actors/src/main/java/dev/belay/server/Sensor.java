@@ -4,22 +4,25 @@ import dev.belay.decision.Component;
 import java.time.Duration;
 import java.util.List;
 
-/** Looks at parts of this server of one kind. */
+/** Checks the health of one kind of server component, such as uplinks or drives. */
 public interface Sensor {
-    /** For people, and its thread. */
+    /** Returns the name used in messages and for the sensor's thread. */
     String name();
 
-    /** Between two looks. */
     Duration pollInterval();
 
-    /** Parts that are there for certain: one that hangs from the first look on is told, too. */
+    /**
+     * Returns the components that are known to exist, so that they can be reported even if the
+     * first poll hangs.
+     */
     default List<Component> knownComponents() {
         return List.of();
     }
 
     /**
-     * What it sees now, of all parts of its kind. May block for as long as a part hangs: a look
-     * that is not answered is a reading, too. Always called by the same thread, its own.
+     * Returns the current state of all components of this kind. This method is always called on the
+     * sensor's own thread. It may block for as long as a component hangs; the caller detects the
+     * delay and treats it as a health problem.
      */
     List<Component> poll();
 }

@@ -31,8 +31,12 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
 import org.apache.pekko.persistence.typed.javadsl.Effect;
 
 /**
- * Runs {@link ServerStateMachine} for one server. One per server in the cluster, on its arbiter. A new
- * process waits everything out afresh (safety.md 13).
+ * The event-sourced actor that runs {@link ServerStateMachine} for one server. It admits the server
+ * to the cluster under a new incarnation (generation number). If the server stops responding, the
+ * entity marks it as suspect, waits for its lease (permission to run VMs) to expire, and fences it.
+ *
+ * <p>The entity normally runs on a node other than that server. After a restart or relocation, it
+ * starts every wait again from the beginning (safety.md 13).
  */
 public final class ServerEntity
         extends StateMachineEntity<
@@ -42,49 +46,56 @@ public final class ServerEntity
     public sealed interface Message {}
 
     /**
-     * From the server's node.
-     *
-     * @param address where the node says that it is; a second node of the same name is somewhere
-     *     else
-     * @param replaceLeaseTerms the terms of its leases shall be the cluster's
+     * A request for admission from the server's node.
+     * @param address the sender's address, which is checked to detect two nodes with the same name
+     * @param replaceLeaseTerms whether the node's lease terms (timing settings) should replace
+     * those of the cluster
      */
     public record Join(ServerInput.Join input, String address, @WireName("change") boolean replaceLeaseTerms) implements Message {}
 
-    /** From a VM's entity. */
+    /** An input that needs no reply, such as a request from a VM's entity. */
     public record DeliverInput(ServerInput input) implements Message {}
 
     /** An operator's request; the sender waits for the outcome. */
     public record Request(ServerInput.Request input, ActorRef<Reply<ServerState>> replyTo)
             implements Message {}
 
-    /** The same, with who made it. */
+    /** A request together with the identity of the requester. */
     public record AuditedRequest(@WireName("by") RequestAudited audit, Request request) implements Message {}
 
-    /** Internal: whatever VMs wanted in the meantime is there. */
+    /**
+     * Triggers processing of the batched VM requests. The entity sends this message to itself, so
+     * all requests that are already in the mailbox are persisted in one write.
+     */
     private record ProcessBatch() implements Message {}
 
-    /** Internal. {@code incarnation}: the one that was known when it was seen or missed. */
+    /** A failure detector notification, with the incarnation that was current when it arrived. */
     record LivenessReported(ServerFailureDetector.Notification notification, Incarnation incarnation) implements Message {}
 
     record InternalInput(ServerInput input) implements Message {}
 
     /**
-     * A lease has been waited out.
-     *
-     * @param retries how often the last news of its server was too old by then
+     * The entity has waited long enough for the server's last lease to expire.
+     * @param retries the number of times that this message was deferred because the failure
+     * detector's last report was stale
      */
     record LeaseWaitElapsed(ServerAction.AwaitLeaseExpiry action, String detail, int retries) implements Message {}
 
-    /** What the cluster's terms are, now that the node has said its own. */
+    /** The cluster's reply to the lease terms proposed in a join request. */
     record LeaseTermsReceived(Join join, LeaseTerms clusterTerms) implements Message {}
 
-    /** The node asks again. */
+    /**
+     * The request for the cluster's lease terms failed. No retry is needed, because the node
+     * repeats its join request.
+     */
     record LeaseTermsRequestFailed(Throwable cause) implements Message {}
 
-    /** A call of the fence agent that has not ended. */
     private record FenceAgentCall(Incarnation incarnation, CompletableFuture<FenceAgent.Result> result) {}
 
-    /** Membership tells several times a second of whom it misses. */
+    /**
+     * An older report is stale, because the failure detector reports a lost server several times
+     * per second.
+     */
     private static final long MAX_LOSS_REPORT_AGE_NANOS = Duration.ofMillis(500).toNanos();
 
     private static final long BATCH_RESEND_NANOS = Duration.ofSeconds(1).toNanos();
@@ -92,11 +103,6 @@ public final class ServerEntity
     private static final Duration RECHECK_DELAY = Duration.ofMillis(200);
     private static final int MAX_RECHECKS = 2;
 
-    /**
-     * What was missed last.
-     *
-     * @param receivedAtNanos on System.nanoTime
-     */
     private record LossReport(ServerFailureDetector.ServerLost loss, Incarnation incarnation, long receivedAtNanos) {}
 
     public static Behavior<Message> create(ServerName name, ServerEntityEnvironment environment) {
@@ -110,10 +116,8 @@ public final class ServerEntity
     private Optional<FenceAgentCall> fenceAgentCall = Optional.empty();
     private Optional<LossReport> lastLossReport = Optional.empty();
 
-    /** In their order. */
     private final List<ServerInput> batchedRequests = new ArrayList<>();
 
-    /** When {@link ProcessBatch} was sent last, on System.nanoTime. */
     private long batchScheduledAtNanos;
 
     private ServerEntity(EntityContext<Message> entityContext, ServerName name, ServerEntityEnvironment environment) {
@@ -143,7 +147,11 @@ public final class ServerEntity
         return ServerStateMachine.decide(name, state, Instant.now(), input);
     }
 
-    /** What is missed while an admission is being stored was missed of the one before. */
+    /**
+     * Updates the incarnation only after it is persisted. The server may be reported lost while its
+     * admission is still being written, and that report must count against the previous
+     * incarnation.
+     */
     @Override
     protected void onPersisted(ServerState state) {
         currentIncarnation =
@@ -199,7 +207,7 @@ public final class ServerEntity
             }
             case DeliverInput(ServerInput.VmRequest vmRequest) -> {
                 long now = System.nanoTime();
-                // One for all that are on their way, unless it was lost.
+                // One ProcessBatch covers all queued requests. It is resent in case it was lost.
                 if (batchedRequests.isEmpty() || now - batchScheduledAtNanos > BATCH_RESEND_NANOS) {
                     batchScheduledAtNanos = now;
                     context.getSelf().tell(new ProcessBatch());
@@ -230,7 +238,10 @@ public final class ServerEntity
         };
     }
 
-    /** A node that stood still for a moment hears of the time first, and then who is missed. */
+    /**
+     * Briefly defers the decision if the failure detector's last report is stale. That happens
+     * after this node has stalled, because the timer then fires before fresh reports arrive.
+     */
     private Effect<Object, ServerState> onLeaseWaitElapsed(ServerState state, LeaseWaitElapsed expiry) {
         var recentReport = lastLossReport.filter(report -> System.nanoTime() - report.receivedAtNanos() < MAX_LOSS_REPORT_AGE_NANOS);
         if (lastLossReport.isPresent() && recentReport.isEmpty() && expiry.retries() < MAX_RECHECKS) {
@@ -258,7 +269,8 @@ public final class ServerEntity
                 environment.isArmed(),
                 environment.hostsOnlyUnreachablePairs(name),
                 fencingMode(loss),
-                // Each doubt is an event, so no two begin after the same one.
+                // The next sequence number uniquely identifies this suspicion, because marking a
+                // server as suspect always persists an event.
                 lastSequenceNumber(context) + 1);
     }
 
@@ -304,7 +316,8 @@ public final class ServerEntity
                         "lease expired during the preceding %d ms wait%s"
                                 .formatted(
                                         delay.toMillis(),
-                                        // Had it, nobody would listen any more.
+                                        // This text is used only if no fence agent has confirmed
+                                        // the power-off by the time the timer fires.
                                         awaitExpiry.suspicionId() == ServerAction.AwaitLeaseExpiry.FENCED
                                                         && environment.fenceAgent().handles(name)
                                                 ? " before any fence agent confirmed"
@@ -326,7 +339,10 @@ public final class ServerEntity
         }
     }
 
-    /** Nobody would hear its answer, and the server may be back by the time that it acts. */
+    /**
+     * Cancels a running fence agent. Its result would be lost, and it might power off a server that
+     * has recovered in the meantime.
+     */
     @Override
     protected void onStop() {
         cancelFenceAgent();

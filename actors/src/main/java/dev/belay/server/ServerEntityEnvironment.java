@@ -9,59 +9,66 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** What a server's entity reaches outside of itself. */
+/**
+ * The node services and settings that a {@link ServerEntity} depends on. Queries use the local
+ * node's state, which may lag.
+ */
 public interface ServerEntityEnvironment {
-    /** Where the configuration says that the server is, on the cluster network. */
+    /** Returns the server's configured address on the cluster network. */
     String address(ServerName server);
 
     /**
-     * The cluster's lease terms, which are {@code proposedTerms} when it has none yet.
-     *
-     * @param replaceExisting they become the cluster's in any case
+     * Returns the cluster's lease terms. These are the timing settings of the leases that permit
+     * servers to run VMs. A cluster that has no terms yet accepts the proposed terms.
+     * @param replaceExisting whether the proposed terms should also replace existing terms
      */
     CompletionStage<LeaseTerms> proposeLeaseTerms(LeaseTerms proposedTerms, boolean replaceExisting);
 
-    /** Tells the server's node why it is not admitted, best effort. */
+    /** Notifies the server's node that it is not admitted. Delivery is not guaranteed. */
     void refuseAdmission(ServerName server, String reason);
 
     /**
-     * How long to wait for the leases of a server of which the journal does not say which terms
-     * they had: as long as for the longest that this node knows of.
+     * Returns how long to wait for a server's lease to expire if the journal has no lease terms for
+     * that server. The result assumes the longest known terms.
      */
     Duration longestLeaseWait();
 
-    /** How long a quarantined server has to be up until it gets new VMs again. */
+    /** Returns how long a quarantined server must stay up before it receives VMs again. */
     Duration coolDown();
 
     FenceAgent fenceAgent();
 
-    /** The newest event of this persistence id that this node has read; it may lag. */
+    /**
+     * Returns the sequence number of the last event that this node has read for the persistence ID.
+     */
     long lastSequenceNr(String persistenceId);
 
-    /** Whether Belay may move VMs by itself now, as far as this node knows. */
+    /** Returns whether Belay is currently allowed to relocate VMs automatically. */
     boolean isArmed();
 
     /**
-     * Whether all that runs on this server, which does not answer, are halves of pairs whose other
-     * server does not answer either, as far as this node knows.
+     * Returns whether an unreachable server hosts only lockstep VMs (which run on two servers at
+     * once) whose other server is unreachable too. Fencing such a server would be pointless.
      */
     boolean hostsOnlyUnreachablePairs(ServerName server);
 
-    /** Whether a VM in lockstep has a half there, which does not live by its lease alone. */
+    /**
+     * Returns whether the server hosts a lockstep VM. Such a VM can keep running after the server's
+     * lease expires.
+     */
     boolean hostsLockstepReplicas(ServerName server);
 
     /**
-     * How long a server may be silent before its fence agent is called; empty: silence alone never
-     * calls it before the lease is waited out.
+     * Returns how long a server may be unresponsive before its fence agent is called. If the result
+     * is empty, unresponsiveness alone does not trigger the agent until the lease has expired.
      */
     Optional<Duration> fenceAfterSilence();
 
-    /** Whether this node's membership sees the server. */
     boolean isReachable(ServerName server);
 
-    /** This node's membership tells {@code listener} whether the server answers. */
+    /** Subscribes to the local failure detector's notifications about the server. */
     void subscribe(ServerName server, ActorRef<ServerFailureDetector.Notification> listener);
 
-    /** Sends the action on its way, best effort. */
+    /** Sends the action to its recipient. Delivery is not guaranteed. */
     void dispatch(ServerAction action);
 }

@@ -24,36 +24,36 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
- * Tells this server's entity how the server's parts are, and what it lacks for VMs that it may have
- * to take. It does so only while the server holds an incarnation.
+ * Sends two kinds of report to this server's {@link ServerEntity}: the health of components such as
+ * NICs and drives, and the missing prerequisites for VMs that might fail over to this server.
+ * Reports are sent only while the server holds an incarnation (generation number), that is, while
+ * it is admitted to the cluster.
  */
 public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
-    /** That all parts are well is told so often in a row, and from then on so much less often. */
+    /**
+     * Throttles unchanged reports while all components are healthy. The first N are sent, and after
+     * that only every Nth.
+     */
     private static final int HEALTHY_REPORT_THROTTLE = 10;
 
     public sealed interface Message {}
 
-    /** Which incarnation the server serves from now on; empty: none. */
+    /** The incarnation that the server now holds, if any. */
     record IncarnationChanged(Optional<Incarnation> incarnation) implements Message {}
 
-    /** It is time to tell again, as news may get lost. */
+    /** Causes the report to be resent, because messages can be lost. */
     record Tick() implements Message {}
 
-    /** How the parts are now that one sensor looks at. */
     record SensorReported(String sensor, List<Component> components) implements Message {}
 
-    /** What this server lacks to start VMs that it may have to take. */
     record PrerequisitesChecked(Map<VmName, String> problemsByVm) implements Message {}
 
     /**
-     * What is looked at, and who is told.
-     *
-     * @param sensors of the server's parts
-     * @param coolDown after which a part that was well all the time is trusted, however often it
-     *     failed before
-     * @param candidates VMs that this server may have to take
-     * @param check what keeps the server from running a VM; cheap
-     * @param sendToEntity sends to this server's entity
+     * The collaborators and settings of the actor.
+     * @param coolDown the longest time that a failed component must stay healthy before it is
+     * trusted again
+     * @param candidates supplies the VMs that might fail over to this server
+     * @param check returns the problems that prevent this server from running a VM; must be cheap
      */
     public record Dependencies(
             List<Sensor> sensors,
@@ -65,12 +65,10 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
     private final Dependencies dependencies;
     private final ActorRef<FailoverCheck.Message> failoverCheck;
 
-    /** By the name of their sensor. */
     private final Map<String, List<Component>> componentsBySensor = new HashMap<>();
 
     private Optional<Incarnation> servingIncarnation = Optional.empty();
 
-    /** What was told last of the server's parts, and how often in a row. */
     private Optional<ServerInput> lastReport = Optional.empty();
 
     private long repeatCount;
@@ -125,8 +123,7 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
     }
 
     /**
-     * After a start the parts are told together, unless one of them is sick: that does not wait for
-     * a sensor that takes its time.
+     * Holds back the first report until all sensors have reported, unless a component is unhealthy.
      */
     private void reportComponents() {
         var allComponents =

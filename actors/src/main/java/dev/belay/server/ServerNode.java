@@ -49,54 +49,62 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * This machine as a server: asks {@link IncarnationStateMachine} how to hold its incarnation, keeps its
- * lease, and passes orders to its replicas. One per node with role server, at a well-known path.
- * After a crash of the process it adopts what runs; when the journal has fenced it, it kills
- * everything, says so and asks for the next incarnation.
+ * The root actor of a node that runs VMs. It forwards commands to the replica actors, each of which
+ * manages one VM's process. It also uses {@link IncarnationStateMachine} to manage the server's
+ * incarnation (generation number) and lease (permission to run VMs). Commands come from entities,
+ * the cluster-wide actors that each manage one VM or server.
+ *
+ * <p>After a crash of the node process, this actor reattaches to the running VMs. If the server has
+ * been fenced, it kills all VMs, reports the cleanup, and requests the next incarnation.
  */
 public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
-    /** Child of the guardian, so that any node can address it without a registry. */
+    /**
+     * This actor's name as a child of the guardian. Other nodes use the name to address the actor
+     * by path.
+     */
     public static final String ACTOR_NAME = "server";
 
     private static final Duration TICK_INTERVAL = Duration.ofSeconds(1);
 
     public sealed interface Message {}
 
-    /** From a VM's entity. */
+    /** A command from a VM's entity. */
     public record ForwardToReplica(@WireName("order") VmAction.ReplicaCommand command) implements Message {}
 
-    /** From this server's entity. */
+    /** Sent by this server's entity when it has admitted the server to the cluster. */
     public record Admitted(@WireName("admitted") ServerState.Server admission) implements Message {}
 
     public record CleanUp(Incarnation upTo, boolean fenced) implements Message {}
 
-    /** From this server's entity: it is not admitted as it is. */
+    /** Sent by this server's entity when it rejects the request to join. */
     public record AdmissionRefused(@WireName("why") String reason) implements Message {}
 
-    /** What people ask about this server. {@link ServerQueryHandler} answers. */
+    /** An API query about this server, which is passed to {@link ServerQueryHandler}. */
     public non-sealed interface Query extends Message {
         void handle(ServerQueryHandler.QueryContext context);
     }
 
-    /** From another server, for this one's {@link PairHeartbeats}. */
+    /** A message from another server for this server's {@link PairHeartbeats}. */
     public non-sealed interface HeartbeatEnvelope extends Message {
         PairHeartbeats.Message content();
     }
 
-    /** Which place in the queue has each VM that waits to be started? From this node only. */
+    /**
+     * Requests each waiting VM's position in the start queue. This message is local to the node.
+     */
     record GetQueuePositions(ActorRef<QueuePositions> replyTo) implements Message {}
 
     record QueuePositions(Map<VmName, Integer> byVm) {}
 
-    /** The system is being shut down, and what could move has left. */
+    /** Sent during machine shutdown, after all VMs that can migrate have been evacuated. */
     public record Leave() implements Message {}
 
-    /** Every guest has powered off, or could not be asked to. */
+    /** All attempts to stop the guests have finished, successfully or not. */
     record GuestsShutDown() implements Message {}
 
     record Tick() implements Message {}
 
-    /** A start has ended: the VM runs, or could not be started. */
+    /** A VM start has succeeded or failed. */
     record StartFinished(RunRight runRight) implements Message {}
 
     record ReattachFinished(List<ReplicaStatus> statuses, Optional<Throwable> failure) implements Message {}
@@ -108,20 +116,17 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     record LeaseRefused(Incarnation incarnation) implements Message {}
 
     /**
-     * What the node is made of.
-     *
-     * @param initialReattach what {@link dev.belay.replica.Replicas#reattach} found when the process came up
-     * @param sendJoin sends to this server's entity
-     * @param sendSignOff tells the server's entity that this incarnation has ended, as the system
-     *     shuts down
-     * @param sendToVmEntity sends to a VM's entity
-     * @param heartbeatsFactory makes the actor by which halves here and on other servers hear each other; it
-     *     tells of those that are lost
-     * @param healthBehavior how the server's parts are
-     * @param memoryMiB for guests
-     * @param maxConcurrentStarts how many guests start at a time
-     * @param leaseTerms of the leases that {@code leaseRenewer} asks for
-     * @param shuttingDown the system is being shut down already: this process takes no VMs
+     * The collaborators and settings of the actor.
+     * @param initialReattach the result of {@link dev.belay.replica.Replicas#reattach} at process
+     * startup
+     * @param sendJoin sends a join request to this server's entity
+     * @param sendSignOff notifies this server's entity that the incarnation has ended because of a
+     * shutdown
+     * @param heartbeatsFactory creates the heartbeat actor, given the listener for lost peers
+     * @param healthBehavior the behavior of the actor that monitors the server's components
+     * @param memoryMiB the memory available to guests
+     * @param shuttingDown whether the machine is already shutting down, in which case this process
+     * accepts no VMs
      */
     public record Dependencies(
             Hypervisor hypervisor,
@@ -144,7 +149,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     private final Supplier<Duration> clock;
     private final Map<VmName, ActorRef<ReplicaInput>> replicaActors = new HashMap<>();
 
-    /** News of replicas that were not found yet. */
+    /** Replica events that arrived before reattachment finished. */
     private final List<ReplicaInput> stashedInputs = new ArrayList<>();
 
     private final ActorRef<PairHeartbeats.Message> heartbeats;
@@ -155,7 +160,10 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
 
     private boolean reattaching = true;
 
-    /** Guests that end from now on have not failed: their entities hear of their server's end. */
+    /**
+     * While this flag is set, guest exits are not reported as failures. The VM entities are instead
+     * notified that the server has shut down.
+     */
     private volatile boolean shuttingDown;
 
     private String lastRefusal = "";
@@ -167,7 +175,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     }
 
     /**
-     * @param clock never jumps; how long VMs' starts take is counted on it
+     * Creates the actor's behavior.
+     * @param clock a monotonic clock for timing VM starts
      */
     static Behavior<Message> create(Dependencies dependencies, Supplier<Duration> clock) {
         return Behaviors.setup(context ->
@@ -246,7 +255,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         return clock.get();
     }
 
-    /** Hands over the start orders whose turn it is, as if each had just arrived. */
+    /** Forwards the start commands that the queue has released, as if they had just arrived. */
     private void forward(Transition<StartQueue, VmAction.StartReplica> transition) {
         startQueue = transition.state();
         transition.commands().forEach(this::forward);
@@ -258,7 +267,10 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         }
     }
 
-    /** Returns false if a command failed: the input is then as if it had not come. */
+    /**
+     * Runs the state machine. If a command fails, this method leaves the state unchanged and
+     * returns false.
+     */
     private boolean decide(IncarnationInput input) {
         var transition = IncarnationStateMachine.decide(state, input);
         try {
@@ -310,8 +322,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     }
 
     /**
-     * Asks all guests at the same time. A guest that does not power off in time is killed, and what
-     * cannot be ended is left to the cleaning that follows.
+     * Shuts down all guests concurrently, and kills those that do not power off in time. If
+     * stopping a guest fails, the cleanup that follows kills it.
      */
     private void shutDownGuests() {
         shuttingDown = true;
@@ -331,8 +343,9 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     }
 
     /**
-     * A welcome that was on its way for long may be for an earlier boot, or for an earlier process
-     * whose leases were shorter; and another machine may answer to this one's name.
+     * Accepts an admission only if it is meant for this process. A delayed admission may be meant
+     * for an earlier boot, or for an earlier process that used shorter leases. An admission may
+     * also be meant for another machine that uses the same server name.
      */
     private void onAdmitted(ServerState.Server admission) {
         if (admission.admits(dependencies.bootId(), dependencies.leaseTerms())) {
@@ -344,7 +357,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         }
     }
 
-    /** This server asks to be admitted every second, so the same refusal is logged once. */
+    /** Logs each reason only once, because admission is requested every second. */
     private void onAdmissionRefused(String reason) {
         if (!reason.equals(lastRefusal)) {
             lastRefusal = reason;
@@ -428,7 +441,11 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         replicaActors.computeIfAbsent(input.runRight().vm(), this::spawnReplicaActor).tell(input);
     }
 
-    /** If the floor cannot be read, nothing of the VM starts here; what runs is ended as ever. */
+    /**
+     * Reads the VM's epoch floor; only instances with a higher epoch may start here. If the file is
+     * unreadable, this method returns the maximum epoch, so that the VM cannot start but can still
+     * be stopped.
+     */
     private Epoch readEpochFloor(VmName vm) {
         try {
             return dependencies.epochFloorStore().read(vm);
@@ -440,7 +457,6 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         }
     }
 
-    /** The right whose start is over with this news. */
     private static Optional<RunRight> runRightIfStartFinished(VmInput input) {
         return switch (input) {
             case VmInput.ReplicaStarted(var runRight, _, _) -> Optional.of(runRight);
@@ -450,7 +466,10 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         };
     }
 
-    /** Also when the guest ran in lockstep, whose QEMU stands then and does not end. */
+    /**
+     * Returns whether the input reports that a guest has stopped. A guest that powers off in
+     * lockstep has a separate input, because its QEMU pauses instead of exiting.
+     */
     private static boolean isGuestExit(VmInput input) {
         return input instanceof VmInput.ReplicaGone || input instanceof VmInput.LockstepGuestPoweredOff;
     }

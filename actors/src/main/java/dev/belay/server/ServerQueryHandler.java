@@ -32,19 +32,22 @@ import org.apache.pekko.actor.typed.javadsl.AskPattern;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
- * Answers what people ask about this server. {@link ServerNode} hands the questions on to it, so
- * that an order to start or end a VM never waits for an answer.
+ * Handles API queries about this server. {@link ServerNode} forwards them to this actor so that
+ * they never delay a command to start or stop a VM. If a query fails unexpectedly, no response is
+ * sent and the requester times out.
  *
- * <p>A new question is a record here with its answer, and a number for each in {@code
- * MessageTypes}. A question that fails gets no answer: whoever asked gives up after a while.
+ * <p>To add a query, define a query record and a response record here, and assign each an ID in
+ * {@code MessageTypes}.
  */
 public final class ServerQueryHandler {
-    /** Whoever asks for an outlook waits no longer than this. */
+    /**
+     * A longer timeout would be useless, because the sender of {@link GetProgressEstimates} gives
+     * up after this time.
+     */
     private static final Duration QUEUE_POSITIONS_TIMEOUT = Duration.ofMillis(500);
 
-    /** What answers are made from. */
     record QueryContext(ServerInspector inspector, ActorRef<ServerNode.Message> serverNode, ActorSystem<?> system) {
-        /** Which place in the queue each VM has that waits to be started. */
+        /** Returns each waiting VM's position in the start queue. */
         private CompletionStage<Map<VmName, Integer>> queuePositions() {
             return AskPattern.<ServerNode.Message, ServerNode.QueuePositions>ask(
                             serverNode, ServerNode.GetQueuePositions::new, QUEUE_POSITIONS_TIMEOUT, system.scheduler())
@@ -52,10 +55,13 @@ public final class ServerQueryHandler {
         }
     }
 
-    /** What a question is answered with; that of {@link CheckEligibility} is a {@link EligibilityReport}. */
+    /**
+     * The response to a query. The only response type outside this hierarchy is {@link
+     * EligibilityReport}.
+     */
     public sealed interface Response {}
 
-    /** May this spec run here? */
+    /** Checks whether a VM can run on this server. */
     public record CheckEligibility(VmSpec spec, ActorRef<EligibilityReport> replyTo) implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
@@ -67,7 +73,7 @@ public final class ServerQueryHandler {
         }
     }
 
-    /** Which files of mirrored disks are here? */
+    /** Lists the files of mirrored disks on this server. */
     public record ListDisks(ActorRef<DisksListed> replyTo) implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
@@ -77,7 +83,7 @@ public final class ServerQueryHandler {
 
     public record DisksListed(List<DiskFile> files) implements Response {}
 
-    /** Can this file go for good? An operator wants that, and no VM needs it. */
+    /** Permanently deletes an orphaned disk file at an operator's request. */
     public record RemoveDisk(DiskFile file, ActorRef<RemovalResult> replyTo)
             implements ServerNode.Query {
         @Override
@@ -90,11 +96,11 @@ public final class ServerQueryHandler {
     }
 
     /**
-     * @param refusal why the file stays; empty: it is gone
+     * The outcome of removing a disk file or a backup.
+     * @param refusal the reason for a failure, or empty on success
      */
     public record RemovalResult(Optional<String> refusal) implements Response {}
 
-    /** What does lockstep cost this VM, which runs here first? */
     public record GetLockstepStatistics(VmName vm, ActorRef<LockstepStatisticsResponse> replyTo) implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
@@ -107,11 +113,12 @@ public final class ServerQueryHandler {
     }
 
     /**
-     * @param statistics empty: the VM does not run in lockstep here, or was not looked at yet
+     * The overhead of running a VM in lockstep on two servers.
+     * @param statistics empty if this server is not the VM's primary or has no measurement yet
      */
     public record LockstepStatisticsResponse(@WireName("figures") Optional<LockstepStatistics> statistics) implements Response {}
 
-    /** Does the guest agent of this VM, which runs here, fail to set its clock? */
+    /** See {@link ServerInspector#clockLag}. */
     public record GetClockLag(VmName vm, ActorRef<ClockLagResponse> replyTo) implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
@@ -119,12 +126,9 @@ public final class ServerQueryHandler {
         }
     }
 
-    /**
-     * @param lag as of {@link ServerInspector#clockLag}
-     */
     public record ClockLagResponse(Optional<Duration> lag) implements Response {}
 
-    /** What did this VM's guest write last to its console here? */
+    /** Reads the guest's latest console output on this server. */
     public record ReadConsole(VmName vm, ActorRef<ConsoleRead> replyTo)
             implements ServerNode.Query {
         @Override
@@ -138,7 +142,6 @@ public final class ServerQueryHandler {
 
     public record ConsoleRead(Optional<ConsoleLog> log) implements Response {}
 
-    /** Opens a door of this VM's guest, which runs here. */
     public record OpenGuestEndpoint(VmName vm, @WireName("door") GuestEndpoint endpoint, ActorRef<ChannelOpened> replyTo)
             implements ServerNode.Query {
         @Override
@@ -147,7 +150,7 @@ public final class ServerQueryHandler {
         }
     }
 
-    /** Starts a backup before cluster version 3. */
+    /** The form of {@link StartBackup} that is used before cluster version 3. */
     public record StartLegacyBackup(RunRight replica, @WireName("order") BackupParameters parameters, ActorRef<ChannelOpened> replyTo)
             implements ServerNode.Query {
         @Override
@@ -216,7 +219,10 @@ public final class ServerQueryHandler {
 
     public record LoadResponse(List<LoadSample> samples) implements Response {}
 
-    /** Asks whether a VM's disks can be replaced or resized here now. */
+    /**
+     * Requests the information needed to decide whether a VM's disks on this server can be replaced
+     * or resized.
+     */
     public record GetStorageStatus(VmName vm, ActorRef<StorageStatusResponse> replyTo)
             implements ServerNode.Query {
         @Override
@@ -247,7 +253,7 @@ public final class ServerQueryHandler {
         }
     }
 
-    /** Which images of the cluster are here? */
+    /** Lists the status of the cluster's images on this server. */
     public record ListImages(ActorRef<ImagesListed> replyTo) implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
@@ -256,12 +262,13 @@ public final class ServerQueryHandler {
     }
 
     /**
-     * @param problems what each image lacks there, by its {@link ClusterImage#reference}; an empty
-     *     text: nothing
+     * The status of each image.
+     * @param problems a description of each image's problem, keyed by {@link
+     * ClusterImage#reference}; an empty string means that the image is complete
      */
     public record ImagesListed(@WireName("lacking") Map<String, String> problems) implements Response {}
 
-    /** Opens an image that is whole here, for a server that lacks it. */
+    /** Opens a complete local image for transfer to another server. */
     public record OpenImage(ClusterImage image, ActorRef<ChannelOpened> replyTo)
             implements ServerNode.Query {
         @Override
@@ -278,14 +285,18 @@ public final class ServerQueryHandler {
     }
 
     /**
-     * @param refusal why the door stays shut; empty: it is open
-     * @param fromGuest where Pekko's streams find what the guest sends
-     * @param toGuest where they bring what people type
+     * The outcome of opening a channel.
+     * @param refusal the reason for a failure, or empty on success
+     * @param fromGuest the serialized source ref for the channel's output
+     * @param toGuest the serialized sink ref for the channel's input
      */
     public record ChannelOpened(Optional<String> refusal, String fromGuest, String toGuest)
             implements Response {}
 
-    /** What is to be expected of VMs that are on their way here, or from here to another server? */
+    /**
+     * Requests estimates for the VMs that are queued to start here or are syncing to another
+     * server.
+     */
     public record GetProgressEstimates(ActorRef<ProgressEstimatesResponse> replyTo) implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {

@@ -29,33 +29,39 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * Leads the guests of this server through another one while their bridge's uplink is dead, and
- * those of others through this one. The servers ask each other, and no journal: what a guest may
- * say is guarded at its tap as ever, and a guest that is led around is where its cable leads.
+ * Tunnels this server's guest traffic through another server while an uplink is down. An uplink is
+ * the NIC that connects a bridge to the client network. This actor also lends the local uplinks to
+ * other servers, which means that it forwards their guest traffic.
+ *
+ * <p>Servers negotiate directly, without consensus. That is safe because rerouting changes only the
+ * network path. If a guest has no permission to run, its output is still dropped at its tap device.
  */
 public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverActor.Message> {
-    /** Child of the guardian, so that any node can address it without a registry. */
+    /**
+     * This actor's name as a child of the guardian. Other nodes use the name to address the actor
+     * by path.
+     */
     public static final String ACTOR_NAME = "detours";
 
-    /** The kernel's numbers of such tunnels have 24 bits. */
+    /** The kernel's tunnel IDs have 24 bits. */
     private static final int TUNNEL_ID_LIMIT = 1 << 24;
 
     public sealed interface Message {}
 
     /**
-     * From another server, each second: may its guests go through here?
-     *
-     * @param requireGateway only if the gateway is heard here
+     * Sent every second by a server that needs to route its guest traffic through the receiver.
+     * @param requireGateway whether the receiver must be able to reach the gateway in order to
+     * accept
      */
     public record RequestUplink(@WireName("detour") UplinkFailover failover, @WireName("ifHeard") boolean requireGateway) implements Message {}
 
-    /** From the server that was asked: its end is open. */
+    /** The lending server has opened its end of the tunnel. */
     public record TunnelOpened(@WireName("detour") UplinkFailover failover) implements Message {}
 
-    /** From the server that was asked: not, or not any more. */
+    /** The lending server has rejected the request or stopped lending its uplink. */
     public record UplinkRefused(@WireName("detour") UplinkFailover failover, @WireName("why") String reason) implements Message {}
 
-    /** From the server that asked. */
+    /** The borrowing server no longer needs the uplink. */
     public record UplinkReleased(@WireName("detour") UplinkFailover failover) implements Message {}
 
     private record RecoveryFinished(List<UplinkFailover> existingFailovers, Optional<Throwable> failure) implements Message {}
@@ -67,10 +73,11 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     private record OperationFailed(Throwable cause) implements Message {}
 
     /**
-     * @param candidates servers that may help with this one's guests, the best first
-     * @param sendToPeer sends to this actor of another server, best effort
-     * @param pollInterval between two looks
-     * @param requiredHealthyPolls so many looks an uplink must have been well until it is trusted again
+     * The collaborators and settings of the actor.
+     * @param candidates supplies the servers that could lend an uplink, best first
+     * @param sendToPeer sends a message to this actor on another server, without delivery guarantee
+     * @param requiredHealthyPolls the number of healthy polls after which an uplink is trusted
+     * again
      */
     public record Dependencies(
             ServerName self,
@@ -84,12 +91,12 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     private final SecureRandom random = new SecureRandom();
     private final Map<String, UplinkFailoverState> stateByBridge = new HashMap<>();
 
-    /** In the log, by what it is about. */
+    /** The last logged reason for each subject. */
     private final Map<String, String> lastWarnings = new HashMap<>();
 
     private UplinkFailoverLoans loans = new UplinkFailoverLoans(Map.of());
 
-    /** Until it is known what an earlier process left, nothing is decided. */
+    /** No decisions are made until the failovers of an earlier node process have been recovered. */
     private boolean recovered;
 
     public static Behavior<Message> create(Dependencies dependencies) {
@@ -142,13 +149,13 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
                     warnOnce(
                             "could not reroute guest traffic (will retry)",
                             String.valueOf(reason.getMessage()));
-            // It comes again.
+            // These messages are safe to drop, because polls and requests repeat.
             case Poll _, RequestUplink _, UplinkReleased _, TunnelOpened _, UplinkRefused _ -> {}
         }
         return this;
     }
 
-    /** What comes each second is told once. */
+    /** Logs a recurring warning only when its reason changes. */
     private void warnOnce(String subject, String reason) {
         if (!reason.equals(lastWarnings.put(subject, reason))) {
             getContext().getLog().warn("{}: {}", subject, reason);
@@ -159,7 +166,10 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
         return server.equals(dependencies.self());
     }
 
-    /** What an earlier process began goes on: the guests do not notice that it has ended. */
+    /**
+     * Resumes the failovers of an earlier node process, so that guests are unaffected by the
+     * restart.
+     */
     private void onRecoveryFinished(List<UplinkFailover> existingFailovers, Optional<Throwable> failure) {
         if (failure.isPresent()) {
             getContext()
@@ -182,7 +192,10 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
         pollBridges(false);
     }
 
-    /** Also at bridges that are gone: what was done for them is undone. */
+    /**
+     * Polls all bridges. Bridges that no longer exist are included so that their failovers are
+     * undone.
+     */
     private void pollBridges(boolean periodic) {
         var bridges = new TreeSet<>(dependencies.uplinks().bridges());
         bridges.addAll(stateByBridge.keySet());
@@ -192,7 +205,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
 
     private void onUplinkPolled(Uplink uplink, boolean periodic) {
         if (uplink.hasGuests()) {
-            // Before it is needed: who reads it can still mend it.
+            // Warns before failover is needed, while the operator can still fix the problem.
             uplink.failoverBlocker()
                     .or(() ->
                             uplink.health() == Health.UNKNOWN
@@ -209,7 +222,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
                 new UplinkFailoverInput.UplinkPolled(
                         uplink,
                         dependencies.self(),
-                        // Nobody is asked while it is well.
+                        // A healthy uplink needs no candidates.
                         uplink.health() == Health.HEALTHY ? List.of() : dependencies.candidates().get(),
                         random.nextInt(1, TUNNEL_ID_LIMIT),
                         periodic));

@@ -7,36 +7,41 @@ import java.util.Set;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The ways between this server's bridges and the clients, as the kernel has them. Looks are quick.
- * What changes something is done one after the other, in the order in which it was asked for, and
- * may be asked for again.
+ * Inspects and reconfigures the uplinks (NICs) that connect this server's bridges to the client
+ * network. In an uplink failover, a server with a failed uplink (the borrower) tunnels its guest
+ * traffic through another server (the lender). Queries return quickly. Changes are idempotent and
+ * are applied in the order requested.
  */
 public interface Uplinks {
-    /** Every bridge here but Belay's own. */
+    /** Returns all bridges on this server except those that Belay uses internally. */
     Set<String> bridges();
 
     Uplink inspect(String bridge);
 
-    /** Runs this, on any thread, whenever a look may see something new. One listener. */
+    /**
+     * Sets the single listener that is called, on any thread, whenever an uplink may have changed.
+     */
     void setChangeListener(Runnable listener);
 
     /**
-     * What an earlier process of this node left: those of its own guests, and those that it lent.
+     * Returns the failovers that an earlier node process left in place. This server may be the
+     * borrower or the lender.
      */
     CompletionStage<List<UplinkFailover>> existingFailovers();
 
-    /** Makes ready what {@link #rerouteGuests} needs; the guests go on as they are. */
+    /** Prepares for {@link #rerouteGuests} without affecting the guests. */
     CompletionStage<Void> prepare(UplinkFailover failover);
 
     /**
-     * Leads the guests on this server's bridge through the other one; also those that came since.
+     * Routes the traffic of the bridge's guests through the lender. A repeated call also reroutes
+     * guests that were added in the meantime.
      */
     CompletionStage<Void> rerouteGuests(UplinkFailover failover);
 
-    /** Leads all guests back into this bridge of theirs. */
+    /** Reconnects all rerouted guests to their original bridge. */
     CompletionStage<Void> restoreGuestRoute(String bridge);
 
-    /** Lets the other server's guests into this one's bridge. */
+    /** Connects the borrowing server's guests to this server's bridge. */
     CompletionStage<Void> lend(UplinkFailover failover);
 
     CompletionStage<Void> endLoan(UplinkFailover failover);

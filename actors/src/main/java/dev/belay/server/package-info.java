@@ -1,4 +1,7 @@
-/** The server entity, and the actors that execute orders on each server. */
+/**
+ * The event-sourced actor that manages a server, and the actors that execute commands on each
+ * server.
+ */
 @NullMarked
 package dev.belay.server;
 

@@ -34,12 +34,15 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
 import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
 import org.apache.pekko.persistence.typed.javadsl.Effect;
 
-/** Runs {@link VmStateMachine} for one VM. One per VM in the cluster, on its arbiter. */
+/**
+ * The event-sourced actor that runs {@link VmStateMachine} for one VM, and thereby decides where
+ * and when the VM runs. The node that hosts this entity is called the VM's coordinator.
+ */
 public final class VmEntity
         extends StateMachineEntity<VmEntity.Message, VmInput, VmEvent, VmState, VmAction> {
     public static final EntityTypeKey<Message> KEY = EntityTypeKey.create(Message.class, "vm");
 
-    /** How often unanswered actions are repeated and the surroundings looked at. */
+    /** How often unacknowledged actions are resent and the cluster view is rechecked. */
     private static final Duration TICK_INTERVAL = Duration.ofSeconds(1);
 
     public sealed interface Message {}
@@ -48,25 +51,30 @@ public final class VmEntity
     public record Request(VmInput.Request input, ActorRef<Reply<VmState>> replyTo)
             implements Message {}
 
-    /** The same, with who made it. */
+    /** A request together with the identity of the requester. */
     public record AuditedRequest(@WireName("by") RequestAudited audit, Request request) implements Message {}
 
-    /** News from a server or its entity; nobody waits. */
+    /** An input that needs no reply. It comes from a server or from a server's entity. */
     public record DeliverInput(VmInput input) implements Message {}
 
     public record GetState(ActorRef<CurrentState> replyTo) implements Message {}
 
-    /** Has the entity begin, if it does not live. The message itself asks for nothing. */
+    /**
+     * Makes cluster sharding start the entity if it is not running. The message has no other
+     * effect.
+     */
     public record Activate() implements Message {}
 
-    /** An input that the entity sends to itself when a time is over. */
+    /** An input that the entity has scheduled for itself. */
     record TimerFired(VmInput input) implements Message {}
 
     public record CurrentState(VmState state) {}
 
     /**
-     * A user who waits for the outcome of a switchover. Nothing is stored of it before it is
-     * decided: when this instance ends, the user hears nothing, and has to look.
+     * A switchover request that is awaiting its outcome. In a switchover, a VM that runs in
+     * lockstep on two servers is handed over from its primary to its secondary. Nothing is
+     * persisted until the handover. If this entity stops before then, the requester gets no reply
+     * and has to check the VM's state.
      */
     private record PendingSwitchover(VmState.Lockstep pair, ActorRef<Reply<VmState>> replyTo) {
         boolean isDecided(VmState state) {
@@ -90,8 +98,8 @@ public final class VmEntity
     }
 
     /**
-     * @param shard asked to end this entity when there is nothing to decide for now; the next
-     *     message begins it anew
+     * Creates the entity's behavior.
+     * @param shard passivates the entity while it is idle; the next message restarts it
      */
     public static Behavior<Message> create(
             VmName name,
@@ -108,24 +116,24 @@ public final class VmEntity
     private final List<PendingSwitchover> pendingSwitchovers = new ArrayList<>();
 
     /**
-     * Who asked for the switchover that comes next: nothing is stored until the other half has it.
+     * The audit record of the pending switchover. It is kept here until the handover persists an
+     * event.
      */
     private Optional<RequestAudited> switchoverAudit = Optional.empty();
 
     private List<Failover.Step> failoverSteps = List.of();
 
-    /** Whether anything but a tick has come since the last tick. */
     private boolean receivedMessageSinceLastTick = true;
 
     /**
-     * State and view in which the last tick found nothing to do. While both are the same, the next
-     * one is skipped.
+     * The inputs of the last tick, if that tick had no effect. Later ticks skip the state machine
+     * while these inputs are unchanged.
      */
     private Optional<TickInputs> lastNoOpTick = Optional.empty();
 
     /**
-     * State and view are compared by identity, as they stay the same objects for as long as nothing
-     * changes.
+     * The state and view are compared by identity, because they remain the same instances until
+     * something changes.
      */
     private record TickInputs(VmState state, ClusterView view) {
         boolean isUnchanged(VmState currentState, ClusterView currentView) {
@@ -178,7 +186,8 @@ public final class VmEntity
     }
 
     /**
-     * Notes when the order that ends a failover was sent. The report has it once the answer came.
+     * Records when the final command of a failover was sent. The step is added to the failover
+     * report when the server replies.
      */
     @Override
     protected void onDispatched(List<VmAction> actions, Duration elapsed) {
@@ -245,7 +254,7 @@ public final class VmEntity
         };
     }
 
-    /** Repeats what was not answered, and looks around if something there has changed. */
+    /** Resends unacknowledged actions, and reruns the state machine if its inputs have changed. */
     private Effect<Object, VmState> onTick(VmState state, VmInput.Tick tick) {
         replayIfBehind(environment.lastSequenceNr(persistenceId().id()));
         boolean receivedNoMessages = !receivedMessageSinceLastTick;
@@ -262,7 +271,10 @@ public final class VmEntity
                 : process(state, tick);
     }
 
-    /** Users who still wait after this input are told that there was no switchover. */
+    /**
+     * Processes a handover. If a user requested the handover and it does not take place, the
+     * pending switchover request is refused.
+     */
     private Effect<Object, VmState> onHandOver(VmState state, VmInput.HandOver input) {
         var audit = switchoverAudit.filter(_ -> input.userRequested());
         if (input.userRequested()) {
@@ -329,7 +341,7 @@ public final class VmEntity
         return input instanceof VmInput.Tick;
     }
 
-    /** Leaves out specs and reports, which are long. */
+    /** Omits VM specifications and failover reports, because they are long. */
     @Override
     protected String summarize(Object value) {
         return switch (value) {

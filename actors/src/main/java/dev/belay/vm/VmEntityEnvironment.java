@@ -6,21 +6,32 @@ import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Duration;
 
-/** What a VM's entity reaches outside of itself. */
+/** The node services and settings that a {@link VmEntity} depends on. */
 public interface VmEntityEnvironment {
     ServerName self();
 
     ClusterView view();
 
-    /** The newest event of this persistence id that this node has read; it may lag. */
+    /**
+     * Returns the sequence number of the last event that this node has read for the persistence ID.
+     * The value may lag.
+     */
     long lastSequenceNr(String persistenceId);
 
-    /** The longest lease plus margin that this node knows of (safety.md 13, 14). */
+    /**
+     * Returns how long to wait until any server's lease (its permission to run VMs) has certainly
+     * expired. This is the longest known lease duration plus a safety margin (safety.md 13, 14).
+     */
     Duration longestLeaseWait();
 
-    /** Notes whether this node decides about the VM from now on. */
+    /**
+     * Records whether this node is now the VM's coordinator, meaning that it runs the VM's entity.
+     */
     void setCoordinator(VmName vm, boolean isLocal);
 
-    /** Sends the action on its way, best effort: it is repeated until its answer comes. */
+    /**
+     * Sends the action to its recipient. Delivery is not guaranteed, so the entity repeats the
+     * action until it gets a reply.
+     */
     void dispatch(VmName vm, VmAction action);
 }

@@ -1,4 +1,4 @@
-/** The VM entity: the event-sourced shell around the VM's decision logic. */
+/** The VM entity: the event-sourced actor that runs a VM's state machine. */
 @NullMarked
 package dev.belay.vm;
 

@@ -13,7 +13,6 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Over sockets on loopback. */
 class ApiExposureTrackerTest {
     private static final Node ALPHA =
             new Node(new ServerName("alpha"), Role.SERVER, "127.0.0.1", 1, true, "");
@@ -42,7 +41,7 @@ class ApiExposureTrackerTest {
         }
     }
 
-    /** A node that is late counts as one that is silent. */
+    /** Polls repeatedly, because a single poll may time out on a busy machine. */
     private static void awaitExposure(ApiExposureTracker tracker, Optional<Boolean> expected) {
         await().atMost(Duration.ofSeconds(60))
                 .until(

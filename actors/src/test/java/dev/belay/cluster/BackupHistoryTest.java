@@ -30,7 +30,7 @@ class BackupHistoryTest {
         return history.contextFor(Samples.SPEC, target + "/new", options).orElseThrow();
     }
 
-    /** Stored backups carry these IDs. */
+    /** These IDs must never change, because existing backups contain them. */
     @Test
     void derivedIdsAreStable() {
         createVm(7);

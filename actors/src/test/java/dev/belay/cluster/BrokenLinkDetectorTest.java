@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Two nodes that do not hear each other, though the rest hears both. */
+/** A link is broken if two nodes cannot reach each other, although other nodes can reach both. */
 class BrokenLinkDetectorTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");

@@ -22,12 +22,11 @@ import org.junit.jupiter.api.Test;
 class ClusterModelTest {
     private static final Duration DISARM_DURATION = Duration.ofMinutes(5);
 
-    /** A journal that is a list. */
     private static final class InMemoryFeed implements JournalFeed {
         private final List<Entry> entries = new CopyOnWriteArrayList<>();
         private volatile Runnable listener = () -> {};
 
-        /** The number of events that are told at once, whatever was asked for. */
+        /** The maximum number of entries per read, regardless of how many were requested. */
         private volatile int maxPageSize = Integer.MAX_VALUE;
 
         void append(Object event) {
@@ -58,7 +57,10 @@ class ClusterModelTest {
         }
     }
 
-    /** The clock of the node that decided is two days ahead. */
+    /**
+     * Returns an event that disarms the cluster (suspends automatic failover). Its timestamp is two
+     * days ahead of the local clock.
+     */
     private static ClusterEvent disarmedEvent(long disarmNumber) {
         var at = Instant.now().plus(Duration.ofDays(2));
         return new ClusterEvent.ClusterDisarmed(
@@ -93,7 +95,7 @@ class ClusterModelTest {
         }
     }
 
-    /** As with large events, of which fewer are sent at once. */
+    /** The journal returns short pages when events are large. */
     @Test
     void keepsReadingAfterShortPage() {
         var feed = new InMemoryFeed();

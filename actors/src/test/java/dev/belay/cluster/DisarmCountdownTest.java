@@ -8,7 +8,10 @@ import java.time.Instant;
 import java.time.InstantSource;
 import org.junit.jupiter.api.Test;
 
-/** Until when a cluster is disarmed, as people read it on a node whose clock may differ. */
+/**
+ * A disarm period is a time during which automatic failover is suspended. Its end must be displayed
+ * correctly even if another node recorded it with a skewed clock.
+ */
 class DisarmCountdownTest {
     private static final Instant NOW = Instant.parse("2026-11-01T12:00:00Z");
     private static final Duration DISARM_DURATION = Duration.ofMinutes(5);

@@ -50,7 +50,10 @@ class LeaseRenewerTest {
         }
     }
 
-    /** It keeps what it has and asks again, sooner than it renews. */
+    /**
+     * DOUBTED means that the cluster suspects a failure but has not fenced (excluded) the server.
+     * The server must retry without waiting for the renewal interval.
+     */
     @Test
     void suspectServerIsNotTreatedAsFenced() {
         reply = CompletableFuture.completedFuture(Verdict.DOUBTED);
@@ -85,7 +88,7 @@ class LeaseRenewerTest {
         try (var renewer = startRenewer(Duration.ofMillis(20))) {
             await().atMost(Duration.ofSeconds(60)).until(renewer::isValid);
             int grantsBefore;
-            synchronized (renewer) { // It may be in the midst of a grant.
+            synchronized (renewer) { // The lock waits for any grant that is still being processed.
                 grantsBefore = grantedDeadlines.size();
             }
             renewer.awaitGrant(Duration.ofMinutes(1));

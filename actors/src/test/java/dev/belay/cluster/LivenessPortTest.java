@@ -26,12 +26,20 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Lifelines over real sockets on loopback addresses, each standing for a server. */
+/**
+ * Tests the liveness port over loopback sockets. Other nodes probe this port to check that a node
+ * is running. They also use it to renew their leases when they cannot use their own journal (Raft
+ * log).
+ */
 class LivenessPortTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
     private static final Incarnation INCARNATION = new Incarnation(7);
 
+    /**
+     * The results of connecting to the node's own port and to the port of its replicas (VM
+     * processes).
+     */
     record ProbeResult(ConnectResult node, ConnectResult replicas) {}
 
     private final ConcurrentLinkedQueue<ProbeResult> results = new ConcurrentLinkedQueue<>();
@@ -46,14 +54,17 @@ class LivenessPortTest {
                 new DisarmCountdown());
     }
 
-    /** The kernel gives whoever connects, or wants any port, only higher ones. */
+    /**
+     * Returns a free port below the ephemeral range, so that the kernel does not assign it to
+     * another socket.
+     */
     private static int freePort() {
         while (true) {
             int port = ThreadLocalRandom.current().nextInt(15_000, 32_000);
             try (var _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
                 return port;
             } catch (IOException _) {
-                // Somebody has it.
+                // The port is in use, so try another.
             }
         }
     }
@@ -105,7 +116,8 @@ class LivenessPortTest {
                             VersionAnnouncement.announce(directory, port, ClusterVersion.NEWEST)
                                     .isEmpty());
             assertThat(persistedVersion).hasValue(ClusterVersion.NEWEST);
-            // A node of the last release asks for its own newest version.
+            // An older version is accepted too, because a node of the previous release may announce
+            // it.
             await().atMost(Duration.ofSeconds(60))
                     .until(() ->
                             VersionAnnouncement.announce(directory, port, ClusterVersion.OLDEST)
@@ -213,7 +225,10 @@ class LivenessPortTest {
         }
     }
 
-    /** Its connections to the cluster may take minutes to notice that a partition is over. */
+    /**
+     * The probe carries this notification because regular cluster connections can take minutes to
+     * recover after a partition.
+     */
     @Test
     void probeNotifiesNodeOfItsRemovalFromCluster() throws IOException {
         int closedPort = freePort();
@@ -245,7 +260,7 @@ class LivenessPortTest {
                 port);
     }
 
-    /** The first one: who is asked may be late, and then nobody has answered. */
+    /** Retries until a renewal returns a verdict, because a request to a slow peer may time out. */
     private static Verdict awaitVerdict(FallbackLeaseAuthority authority) {
         return await().atMost(60, TimeUnit.SECONDS)
                 .pollDelay(Duration.ZERO)
@@ -288,7 +303,10 @@ class LivenessPortTest {
         }
     }
 
-    /** The wire to the journal's leader was cut, say, and somebody else hears both. */
+    /**
+     * For example, this node's link to the Raft leader may be down while a peer can still reach the
+     * leader.
+     */
     @Test
     void fallsBackToPeersWhenLocalJournalStopsResponding() throws Exception {
         try (var livenessPort = open(BRAVO, 0)) {

@@ -6,13 +6,17 @@ import dev.belay.decision.server.ServerLiveness;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
+/** Tests how long the minority side of a network partition waits before downing itself. */
 class MinorityWaitPolicyTest {
     private static final long REJOIN_TIMEOUT_SECONDS = ServerLiveness.REJOIN_TIMEOUT.toSeconds();
 
     private final MinorityWaitPolicy policy = new MinorityWaitPolicy();
     private long nowSeconds = 1_000;
 
-    /** Looks each second for so long, at a side without a majority that holds a pair. */
+    /**
+     * Polls the policy once per simulated second and returns the last result. The simulated node is
+     * in the minority and hosts VMs.
+     */
     private boolean isWaitingAfter(boolean hasQuorum, long seconds) {
         boolean waiting = true;
         for (long end = nowSeconds + seconds; nowSeconds < end; nowSeconds++) {
@@ -40,7 +44,10 @@ class MinorityWaitPolicyTest {
         assertThat(isWaitingAfter(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
     }
 
-    /** Nobody was missed meanwhile. */
+    /**
+     * The time jump simulates a healthy period between two partitions, during which the policy is
+     * not polled.
+     */
     @Test
     void earlierPartitionDoesNotCountTowardTimeout() {
         isWaitingAfter(true, REJOIN_TIMEOUT_SECONDS);

@@ -20,6 +20,7 @@ class PartitionViewTest {
         return new UniqueAddress(new Address("pekko", "belay", "10.0.0." + number, 7355), number);
     }
 
+    /** Takes pairs of nodes. The first node of each pair cannot reach the second. */
     private static Reachability unreachable(UniqueAddress... observersAndSubjects) {
         var reachability = Reachability.empty();
         for (int i = 0; i < observersAndSubjects.length; i += 2) {
@@ -45,7 +46,7 @@ class PartitionViewTest {
         assertThat(view.isReachedByMajoritySide(BRAVO)).isTrue();
     }
 
-    /** Also when what it said of the others just before it was cut off is known. */
+    /** Alpha reported bravo as unreachable just before alpha itself was isolated. */
     @Test
     void ignoresObservationsMadeByIsolatedNode() {
         var view =
@@ -54,7 +55,6 @@ class PartitionViewTest {
         assertThat(view.isReachedByMajoritySide(ALPHA)).isFalse();
     }
 
-    /** Their side does not have most of the voters: it has to go. */
     @Test
     void contactWithMinorityDoesNotCountAsReachedByMajority() {
         var split =
@@ -64,7 +64,10 @@ class PartitionViewTest {
         assertThat(new PartitionView(CHARLIE, FOUR_NODES, VOTERS, split).isReachedByMajoritySide(ALPHA)).isFalse();
     }
 
-    /** Or nobody would ever agree that the third is gone. */
+    /**
+     * If both ends stayed members, gossip would never converge, and the lost node could not be
+     * removed.
+     */
     @Test
     void downsOneEndOfBrokenLinkWhenAnotherNodeIsLost() {
         var brokenLink =
@@ -81,7 +84,6 @@ class PartitionViewTest {
         }
     }
 
-    /** It hears nobody, so nobody of its side hears it either: it goes. */
     @Test
     void isolatedNodeConsidersNoNodeReachedByMajority() {
         var view = new PartitionView(ALPHA, VOTERS, VOTERS, unreachable(ALPHA, BRAVO, ALPHA, WITNESS));

@@ -16,7 +16,10 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** What nodes tell each other of time, over sockets on loopback. */
+/**
+ * Tests how nodes exchange clock readings over loopback sockets. The same exchange carries the
+ * remaining disarm time, which is how much longer automatic failover stays suspended.
+ */
 class PeerClockMonitorTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final Node BRAVO =
@@ -68,7 +71,7 @@ class PeerClockMonitorTest {
 
             socket.close();
 
-            // It may take up one more connection, for which it waited already.
+            // An accept call that was already pending may still serve one more connection.
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {
                         monitor.poll(BRAVO);
@@ -85,7 +88,7 @@ class PeerClockMonitorTest {
         }
     }
 
-    /** A node that is late counts as one that does not answer. */
+    /** Polls repeatedly, because a single poll may time out on a busy machine. */
     private static Duration awaitSkew(PeerClockMonitor monitor) {
         return await().atMost(Duration.ofSeconds(60))
                 .until(
@@ -110,7 +113,7 @@ class PeerClockMonitorTest {
                                                     System.currentTimeMillis() + clockOffset.toMillis())
                                             .getBytes(StandardCharsets.US_ASCII));
                 } catch (IOException _) {
-                    // The test is over, or whoever asked waits no longer.
+                    // The test has finished, or the client has timed out.
                 }
             }
         });

@@ -17,7 +17,6 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** Over sockets on loopback. */
 class PeerQemuBuildsPollerTest {
     private static final Node ALPHA =
             new Node(new ServerName("alpha"), Role.SERVER, "127.0.0.1", 1, true, "");
@@ -59,7 +58,7 @@ class PeerQemuBuildsPollerTest {
             assertThat(poller.buildOf(WEB_ON_BRAVO)).as("bravo does not report builds yet").isEmpty();
 
             bravo.setQemuBuilds(new FakeQemuBuilds(List.of("11.1.4-b", "11.1.3-a"), Set.of("11.1.3-a")));
-            // Who answers late counts as one that does not answer.
+            // Poll repeatedly, because a single poll may time out on a busy machine.
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {
                         poller.poll(BRAVO);

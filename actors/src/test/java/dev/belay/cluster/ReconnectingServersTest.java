@@ -7,6 +7,10 @@ import java.time.Duration;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
+/**
+ * A server counts as reconnecting if it responds to probes again after a network outage, but its
+ * cluster heartbeats have not resumed yet.
+ */
 class ReconnectingServersTest {
     private static final String ALPHA_ADDRESS = "192.0.2.11";
 
@@ -28,7 +32,6 @@ class ReconnectingServersTest {
         assertThat(isReconnecting(8)).isFalse();
     }
 
-    /** Its heartbeats are missed for another reason than a cut that is over. */
     @Test
     void serverThatAlwaysRepliedIsNotReconnecting() {
         probeSucceeds("41", 0);
@@ -55,7 +58,10 @@ class ReconnectingServersTest {
         assertThat(isReconnecting(10)).isFalse();
     }
 
-    /** The member that is missed was the process before it, and has to go. */
+    /**
+     * A new run ID means a new process. The old process will never reconnect and must be removed
+     * from the cluster.
+     */
     @Test
     void restartedProcessIsNotReconnecting() {
         probeSucceeds("41", 0);
@@ -64,7 +70,7 @@ class ReconnectingServersTest {
         assertThat(isReconnecting(2)).isFalse();
     }
 
-    /** In a container each process of a node may have the same number. */
+    /** The run ID is the PID, which can repeat after a restart in a container. */
     @Test
     void refusedConnectionImpliesRestartEvenIfRunIdIsUnchanged() {
         probeSucceeds("1", 0);

@@ -16,7 +16,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Three nodes on loopback addresses; the first one shuts down. */
+/**
+ * A Raft voter delays its shutdown while VMs on other servers still need it for the quorum. In
+ * these tests, alpha is the voter that shuts down.
+ */
 class VoterShutdownDelayTest {
     private static final Node ALPHA = node("alpha", Role.SERVER, 2);
     private static final Node BRAVO = node("bravo", Role.SERVER, 3);
@@ -81,17 +84,20 @@ class VoterShutdownDelayTest {
         awaitDelayReason(DelayReason.NONE);
     }
 
-    /** Whether the others shut down, too, shows a moment later. */
+    /** The delay gives the other nodes time to announce that they are shutting down too. */
     @Test
     void delaysWhenRunningVmsWouldLoseQuorum() {
         witness.close();
         awaitDelayReason(DelayReason.QUORUM_NEEDED);
         bravo.close();
-        // Nobody is there to need it.
+        // No remaining server needs the quorum.
         awaitDelayReason(DelayReason.NONE);
     }
 
-    /** One that was closed may answer whoever asks at that moment, and one that lives be late. */
+    /**
+     * Polls until the reason matches. A single check is unreliable: a port that was just closed may
+     * still reply, and an open port may reply late.
+     */
     private void awaitDelayReason(DelayReason expected) {
         await().atMost(Duration.ofSeconds(30)).until(shutdownDelay::delayReason, expected::equals);
     }

@@ -14,7 +14,10 @@ import dev.belay.decision.vm.state.VmEventHandler;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** A stored history that cannot be is refused, and says which event does not fit. */
+/**
+ * Tests that replaying an impossible event history fails, and that the error identifies the
+ * offending event.
+ */
 class CorruptHistoryTest {
     @Test
     void rejectsEventForNonexistentVm() {

@@ -18,7 +18,11 @@ import dev.belay.model.RunRight;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** For which incarnations the journal is asked, and whose replica an order is for (safety.md 3). */
+/**
+ * Tests the guards of events. A guard is a precondition on a server's incarnation (generation
+ * number), and the journal checks it when committing the event (safety.md 3). Also tests which
+ * replica each command targets.
+ */
 class JournalGuardTest {
     private static final JournalGuard ALPHA_GUARD = new JournalGuard.Grants(ALPHA, I2);
     private static final JournalGuard BETA_GUARD = new JournalGuard.Grants(BETA, I1);

@@ -27,6 +27,7 @@ class QemuVersionsTest {
         }
     }
 
+    /** Formats the ordinal as three base-12 digits, so a higher ordinal is a newer version. */
     private static String version(int ordinal) {
         return "%d.%d.%d".formatted(ordinal / 144, ordinal / 12 % 12, ordinal % 12);
     }

@@ -29,7 +29,11 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
-/** Values that the tests of the decisions share. */
+/**
+ * Shared fixtures for the state machine tests. {@code I1} to {@code I3} are incarnations (a
+ * server's generation numbers). A replica is one VM's process on one server, and is identified by
+ * its {@link RunRight}. {@code E6} to {@code E8} are epochs, which number a VM's replicas.
+ */
 public final class Samples {
     public static final Instant AT = Instant.parse("2026-11-01T12:00:00Z");
     public static final ServerName ALPHA = new ServerName("alpha");
@@ -48,10 +52,10 @@ public final class Samples {
     public static final RunRight BETA_REPLICA = runRight(E8, BETA, I1);
     public static final PairAddress PAIR_ADDRESS = new PairAddress("10.0.0.2", 1, 2, List.of());
 
-    /** At level RESTART, with one mirrored disk. */
+    /** A VM at level RESTART with one mirrored disk. */
     public static final VmSpec MIRROR_SPEC = spec(WEB, DiskKind.MIRRORED);
 
-    /** At level SYSTEM, with the same disk. */
+    /** A VM at level SYSTEM (lockstep) with one mirrored disk. */
     public static final VmSpec PAIR_SPEC = MIRROR_SPEC.atLevel(ProtectionLevel.SYSTEM);
 
     public static final PairAddress MIRROR_ADDRESS = PairAddress.forMirror("10.0.0.2", 2);
@@ -67,7 +71,7 @@ public final class Samples {
             new Component(
                     Component.Kind.UPLINK, "br0", Component.Health.FAILED, "eth0 has no carrier");
 
-    /** Both servers are up; alpha has more room, so it is chosen first. */
+    /** Both servers are up. Alpha has more free memory, so placement prefers it. */
     public static final VmDecisionContext BOTH_UP = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096));
 
     public static final VmDecisionContext ONLY_BETA_UP = context(downServer(ALPHA, I2), upServer(BETA, I1, 4096));
@@ -75,11 +79,10 @@ public final class Samples {
     public static final DisarmPeriod DISARM_PERIOD =
             new DisarmPeriod(AT, Duration.ofMinutes(30), "ada", "new switch");
 
-    /** Both are up, and no VM may be moved. */
     public static final VmDecisionContext FAILOVER_DISARMED =
             withView(BOTH_UP, new ClusterView(BOTH_UP.view().servers(), Optional.of(DISARM_PERIOD), List.of()));
 
-    /** Only beta is up, and a VM of higher priority wants all that it has. */
+    /** Only beta is up, and a higher-priority VM claims all of its free memory. */
     public static final VmDecisionContext BETA_MEMORY_CLAIMED =
             withView(
                     ONLY_BETA_UP,
@@ -88,7 +91,7 @@ public final class Samples {
                             Optional.empty(),
                             List.of(memoryClaim("db", 10, 4096))));
 
-    /** Alpha is to be empty, and beta has room. */
+    /** Alpha is in maintenance, and beta has capacity for its VMs. */
     public static final VmDecisionContext EVACUATING_ALPHA =
             context(serverInMaintenance(ALPHA, I2, false), upServer(BETA, I1, 4096));
 
@@ -110,7 +113,6 @@ public final class Samples {
         return VmSpec.of(name, MEMORY_MIB).withPriority(0);
     }
 
-    /** With one disk. */
     public static VmSpec spec(VmName name, DiskKind kind) {
         return VmSpec.of(name, MEMORY_MIB)
                 .withDisks(
@@ -132,26 +134,27 @@ public final class Samples {
         return new RunRight(WEB, epoch, server, incarnation);
     }
 
-    /** A VM at epoch 7 without a history of failures. */
+    /** Returns a VM at epoch 7 that has never failed. */
     public static Vm vm(DesiredState desired) {
         return Vm.create(SPEC, desired, Epoch.NONE).with(E7);
     }
 
+    /** Returns a VM whose desired state is RUNNING. */
     public static Vm enabledVm() {
         return vm(DesiredState.RUNNING);
     }
 
-    /** At level SYSTEM, and it started on alpha. */
+    /** Returns a VM at level SYSTEM that has run on alpha. */
     public static Vm lockstepVm() {
         return Vm.create(PAIR_SPEC, DesiredState.RUNNING, Epoch.NONE).with(E7).withRunRecorded().withUpToDateDisksOn(ALPHA);
     }
 
-    /** At level RESTART with a mirrored disk, and it started on alpha. */
+    /** Returns a VM at level RESTART that has a mirrored disk and has run on alpha. */
     public static Vm mirroredVm() {
         return lockstepVm().with(ProtectionLevel.RESTART);
     }
 
-    /** The same in the middle of its first failover. */
+    /** Returns a VM in the middle of its first failover. */
     public static Vm vmInFailover() {
         return enabledVm().withFailover(
                         new Failover(
@@ -204,7 +207,7 @@ public final class Samples {
                 Optional.of(QEMU));
     }
 
-    /** With room, and out of reach. */
+    /** Returns a server that has free memory but does not respond. */
     public static ServerView unreachableServer(ServerName name, Incarnation incarnation, boolean fencingSuspended) {
         return new ServerView(
                 name,

@@ -22,7 +22,12 @@ import dev.belay.model.RunRight;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** What must hold of each turn of the cores on a server, whatever the state and the input. */
+/**
+ * Invariants that hold for every transition of the two state machines that run on a server. {@link
+ * ReplicaState} tracks one VM's process; epochs up to its epoch floor must never start again.
+ * {@link IncarnationState} tracks the server's generation number; an incarnation is cleaned up once
+ * all its VMs have been killed.
+ */
 public final class ServerSideInvariants {
     private ServerSideInvariants() {}
 
@@ -66,7 +71,8 @@ public final class ServerSideInvariants {
                 }
                 case ReplicaCommand.Sync(var runRight, var secondary, _) -> {
                     assertThat(activeRunRight(before)).as(description).contains(runRight);
-                    // One that lends it disks may get its guest, however often that was tried.
+                    // The same sync may start again if the guest runs on its mirror's disks,
+                    // because the migration to that mirror can be retried any number of times.
                     boolean isRetry =
                             before.phase() instanceof Running running
                                     && (running.role()
@@ -250,7 +256,10 @@ public final class ServerSideInvariants {
         }
     }
 
-    /** Only one that this server may run under the incarnation that it holds begins anything. */
+    /**
+     * Checks that a server accepts a command only for its current incarnation, and only while that
+     * incarnation may run VMs. Stop commands are exempt.
+     */
     public static void check(IncarnationState state, VmAction.ReplicaCommand action, boolean accepted) {
         if (accepted && !(action instanceof VmAction.StopReplica)) {
             var description = "%s on %s".formatted(action, state);

@@ -67,7 +67,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Every state with every input: right, of an older epoch, of another server or incarnation. */
+/**
+ * Applies every input to every VM state and server state, and checks the invariants. Some inputs
+ * refer to the VM's current replica; others have the wrong epoch, server or incarnation.
+ */
 class StateInputMatrixTest {
     private static final FailureHistory FAILED_TWICE = new FailureHistory(5, List.of(4L, 5L), false);
     private static final FailureHistory QUARANTINED = new FailureHistory(5, List.of(3L, 4L, 5L), true);
@@ -306,7 +309,7 @@ class StateInputMatrixTest {
             }
         }
         RunRights.secondary(state)
-                // What is lost of a mirror while its guest ends changes nothing.
+                // Losing the mirror server makes no difference while the guest is stopping.
                 .filter(_ -> !(state instanceof VmState.Stopping))
                 .ifPresent(runRight ->
                         assertThat(VmPendingActions.pendingActions(state))

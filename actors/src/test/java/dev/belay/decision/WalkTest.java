@@ -50,19 +50,21 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Random inputs against the rules of one VM and of one server, from a printed seed; then answers as
- * a world gives them in which everything works. Run one seed again with {@code -Dseed=N}.
+ * Feeds random sequences of inputs (walks) to the VM and server state machines and checks their
+ * invariants. Each walk ends with a recovery phase that simulates a healthy cluster, and must then
+ * have converged. A seed's value also selects the kinds of input. Rerun a single seed with {@code
+ * -Dseed=N}.
  */
 class WalkTest {
     private static final int BASIC_WALKS = 800;
 
-    /** So many more, in which VMs change, too. */
     private static final int SPEC_CHANGE_WALKS = 150;
 
-    /** So many more, with reverts and growing disks. */
     private static final int DISK_CHANGE_WALKS = 400;
 
-    /** Walks from this seed on also have disk jobs, and undo reverts. */
+    /**
+     * From this seed on, walks also include disk jobs (backups) and {@code UndoRevert} requests.
+     */
     private static final int FIRST_DISK_JOB_SEED = 10_000;
 
     private static final int RANDOM_STEPS = 200;
@@ -97,7 +99,7 @@ class WalkTest {
     @Test
     void completesInterruptedRevertOrResize() {
         var transitions = new TreeSet<String>();
-        // Odd seeds have mirrored disks.
+        // Only odd seeds create a VM with mirrored disks.
         LongStream.range(0, DISK_CHANGE_WALKS).forEach(i -> walkVm(BASIC_WALKS + SPEC_CHANGE_WALKS + 2 * i + 1, transitions));
 
         assertThat(transitions.stream().filter(transition -> transition.contains("-VmReverted-")))
@@ -141,7 +143,7 @@ class WalkTest {
         return RunRights.secondary(state)
                 .filter(_ -> random.nextBoolean())
                 .or(() -> RunRights.current(state))
-                // A job can only have begun on an instance that has started.
+                // A job requires a replica that has finished starting.
                 .filter(_ -> !(state instanceof VmState.Starting))
                 .<VmInput>map(
                         replica -> new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, replica, AT)))
@@ -156,7 +158,6 @@ class WalkTest {
                         spec.withDisks(List.of(disk.withPath("/backup/" + random.nextInt(3)))), spec);
     }
 
-    /** The walks are worth their time only if they go everywhere that the pictures show. */
     @Test
     void walksTakeExactlyTheExpectedTransitions() {
         var transitions = new TreeSet<String>();
@@ -277,7 +278,7 @@ class WalkTest {
         };
     }
 
-    /** What a world in which everything works says next. */
+    /** Returns the input that a healthy cluster would deliver next. */
     private static VmInput nextHealthyInput(VmState state) {
         if (state instanceof VmState.Present present && !present.vm().terminatingReplicas().isEmpty()) {
             var runRight = present.vm().terminatingReplicas().getFirst();
@@ -288,7 +289,10 @@ class WalkTest {
         return awaitedInput(state);
     }
 
-    /** The same, but what lost lives on. */
+    /**
+     * Returns the input that the state is waiting for, ignoring replicas that are still
+     * terminating.
+     */
     private static VmInput awaitedInput(VmState state) {
         return switch (state) {
             case VmState.Absent _, VmState.Stopped _ -> new VmInput.Tick();
@@ -349,7 +353,7 @@ class WalkTest {
         };
     }
 
-    /** About half of the inputs are what the state waits for; the others are late or strange. */
+    /** Returns either the input that the state is waiting for, or a stale or unexpected input. */
     private static VmInput randomVmInput(RandomGenerator random, VmState state, VmSpec spec) {
         var epoch = new Epoch(Math.max(0, VmStateMachine.lastEpoch(state).value() + random.nextInt(3) - 1));
         var server = SERVERS.get(random.nextInt(2));

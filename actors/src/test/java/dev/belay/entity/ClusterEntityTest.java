@@ -16,7 +16,10 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** The cluster's shell: a disarming ends by a timer, also in a process that was not there then. */
+/**
+ * Disarming suspends automatic failover for a limited time. The cluster entity must rearm when that
+ * time is up, even if the entity was restarted in between.
+ */
 class ClusterEntityTest {
     private static final ActorTestKit KIT =
             ActorTestKit.create(

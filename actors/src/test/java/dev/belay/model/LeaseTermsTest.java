@@ -5,6 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Two instances of a VM can extend each other's deadlines, which is called vouching. These tests
+ * cover how long the cluster waits for such an extension to expire.
+ */
 class LeaseTermsTest {
     @Test
     void waitIsLongerThanNodeRestartGracePeriod() {

@@ -17,7 +17,10 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 
-/** Vouches for partners when it is told to, and notes by whose word its own replicas live. */
+/**
+ * A fake for tests of vouching, in which the two replicas of a VM confirm that they are in sync and
+ * thereby extend each other's deadlines. It records those extensions and supports little else.
+ */
 final class FakePairOperations implements PairOperations {
     volatile boolean vouchingEnabled;
     final Map<RunRight, Long> extendedDeadlines = new ConcurrentHashMap<>();

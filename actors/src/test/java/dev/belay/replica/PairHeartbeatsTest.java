@@ -26,6 +26,11 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests the heartbeats between the primary and the secondary replica of a VM, each of which is
+ * identified by a {@code RunRight}. The first replica to report its peer as lost continues alone. A
+ * replica can also vouch for its peer, which extends how long the peer may run.
+ */
 class PairHeartbeatsTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
     private static final RunRight LOCAL = runRight(7, "alpha");
@@ -39,7 +44,9 @@ class PairHeartbeatsTest {
                     LEASE_DURATION,
                     LEASE_DURATION,
                     (_, _) -> {});
+    /** The sender of each heartbeat that was sent before the peer's heartbeats arrived. */
     private final List<RunRight> unconnectedHeartbeats = new CopyOnWriteArrayList<>();
+    /** The sender of each heartbeat that acknowledged the peer's heartbeats. */
     private final List<RunRight> connectedHeartbeats = new CopyOnWriteArrayList<>();
     private final List<RunRight> vouchRequests = new CopyOnWriteArrayList<>();
     private final List<RunRight> restartNotices = new CopyOnWriteArrayList<>();
@@ -100,7 +107,7 @@ class PairHeartbeatsTest {
         assertThat(vouchGrants).isEmpty();
     }
 
-    /** From when it asked, however late the answer comes (safety.md 8, 14). */
+    /** A delayed reply must not lengthen the extension (safety.md 8, 14). */
     @Test
     void vouchExtendsDeadlineToRequestTimePlusLeaseDuration() {
         var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
@@ -111,7 +118,7 @@ class PairHeartbeatsTest {
         assertThat(operations.extendedDeadlines).isEqualTo(Map.of(LOCAL, 5 + LEASE_DURATION.toNanos()));
     }
 
-    /** Nodes between which the wire was just mended connect late. */
+    /** Nodes can be slow to connect just after the link between them has recovered. */
     @Test
     void allowsExtraTimeForFirstHeartbeat() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
@@ -123,20 +130,24 @@ class PairHeartbeatsTest {
         assertThat(connectedHeartbeats).contains(LOCAL);
     }
 
-    /** It may have been parted from the other one, and have to be quiet. */
+    /**
+     * The peer may have taken over while the local node was down. The local replica must then block
+     * its network output promptly.
+     */
     @Test
     void allowsNoExtraTimeAfterLocalNodeRestart() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
         var newlySynced = runRight(9, "alpha");
         heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(newlySynced, runRight(10, "beta"), true), true));
-        // Were both alike, the one that is held longer would tell first.
+        // Give the new pair a head start. It would time out first if both pairs had the same
+        // timeout.
         await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 2);
         heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
         assertThat(peerLostEvents).extracting(ReplicaEvent::runRight).containsExactly(LOCAL);
     }
 
-    /** Both do so when a partition heals, not quite at the same time. */
+    /** When a partition heals, both node processes may restart at slightly different times. */
     @Test
     void restartingPeerGetsExtraTime() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
@@ -149,7 +160,10 @@ class PairHeartbeatsTest {
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
     }
 
-    /** It has heard it, so it does not wait to be spoken to: that may never come. */
+    /**
+     * A new secondary waits indefinitely for the first heartbeat. It must not do so after a restart
+     * notice, because the primary may never return.
+     */
     @Test
     void secondaryEventuallyReportsRestartingPeerAsLost() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(60));
@@ -167,8 +181,8 @@ class PairHeartbeatsTest {
         heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         heartbeats.tell(new PairHeartbeats.PeerRestarting(runRight(5, "beta"), LOCAL));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
-        // One that rested would be borne for more. After a moment without a processor beats come at
-        // once that should have come meanwhile.
+        // If the notice had been accepted, more than 80 heartbeats would have been sent before the
+        // timeout. The limit is high because a scheduling stall causes a burst of heartbeats.
         assertThat(unconnectedHeartbeats.size()).isLessThan(80);
     }
 
@@ -179,13 +193,15 @@ class PairHeartbeatsTest {
         heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         await().atMost(Duration.ofSeconds(30))
                 .until(() -> {
-                    // Whoever listens does so a moment after it was made.
+                    // Publish repeatedly, because the subscription is set up shortly after the
+                    // actor starts.
                     Adapter.toClassic(KIT.system()).eventStream().publish(new SelfDowned());
                     return restartNotices.contains(LOCAL);
                 });
         int heartbeatsBefore = connectedHeartbeats.size();
         int eventsBefore = peerLostEvents.size();
-        // One of another pair looks all the while; what was said last may let go of it, too.
+        // Let time pass by waiting for a second pair to time out. Register that pair repeatedly,
+        // because a late SelfDowned event may remove it.
         var otherPair = new ActivePair(runRight(9, "alpha"), runRight(10, "beta"), true);
         await().atMost(Duration.ofSeconds(30))
                 .until(() -> {
@@ -247,7 +263,7 @@ class PairHeartbeatsTest {
     void secondarySendsNothingUntilFirstHeartbeatArrives() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
         heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
-        // One of another pair looks all the while.
+        // Let time pass by counting the heartbeats of a second pair.
         var otherReplica = runRight(9, "alpha");
         heartbeats.tell(new PairHeartbeats.StartMonitoring(new ActivePair(otherReplica, runRight(10, "beta"), true), true));
         await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 20);
@@ -257,7 +273,10 @@ class PairHeartbeatsTest {
         await().atMost(Duration.ofSeconds(30)).until(() -> connectedHeartbeats.contains(LOCAL));
     }
 
-    /** When two lose each other and both live, that one shall go on. */
+    /**
+     * If both replicas are alive but lose contact, the primary should be the replica that
+     * continues.
+     */
     @Test
     void primaryHasShorterTimeoutThanSecondary() {
         var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
@@ -276,7 +295,10 @@ class PairHeartbeatsTest {
                                 asSecondary.local(), asSecondary.peer(), "no heartbeat for 350 ms"));
     }
 
-    /** Its server can send but not hear, so it misses its partner long before it is missed. */
+    /**
+     * A server that can send but not receive times out long before its peer does. It must delay its
+     * report so that the healthy peer continues instead.
+     */
     @Test
     void replicaWithoutQuorumReportsLossLaterThanItsPeer() {
         var timeout = Duration.ofSeconds(1);

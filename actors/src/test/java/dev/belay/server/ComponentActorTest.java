@@ -17,7 +17,7 @@ import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** What becomes of the looks of a sensor, also of one that hangs. */
+/** Tests how sensor readings are reported, including those of a sensor that hangs. */
 class ComponentActorTest {
     private static final ActorTestKit KIT =
             ActorTestKit.create(ConfigFactory.parseString("pekko.loglevel = OFF"));
@@ -26,7 +26,10 @@ class ComponentActorTest {
 
     private static final Duration FAST_POLL_INTERVAL = Duration.ofMillis(10);
 
-    /** A sensor that is late for four looks has not answered, and a busy machine makes it late. */
+    /**
+     * A poll times out after four intervals. This interval is long enough to avoid that on a busy
+     * machine.
+     */
     private static final Duration SLOW_POLL_INTERVAL = Duration.ofMillis(250);
 
     private final BlockingQueue<List<Component>> reports = new LinkedBlockingQueue<>();
@@ -91,7 +94,7 @@ class ComponentActorTest {
                         Duration.ofHours(1),
                         reports::add));
         while (nextReport().getFirst().health() != Health.FAILED) {
-            // It is told to be unknown before.
+            // Skip the initial UNKNOWN reports.
         }
         release.countDown();
     }
@@ -115,7 +118,10 @@ class ComponentActorTest {
         assertThat(nextReport()).isEqualTo(HEALTHY);
     }
 
-    /** As on a busy machine, while another one looks many times. */
+    /**
+     * To simulate a busy machine, the first poll blocks until a second sensor has been polled 20
+     * times.
+     */
     @Test
     void waitsForSlowFirstPoll() throws InterruptedException {
         var polls = new CountDownLatch(20);

@@ -16,7 +16,10 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** A server is cut off only when all agreed, and once at a time. */
+/**
+ * A drill tests failover by isolating a server from the network. The isolation must follow a
+ * successful preparation, and drills must never overlap.
+ */
 class DrillActorTest {
     private static final ActorTestKit KIT =
             ActorTestKit.create(ConfigFactory.parseString("pekko.loglevel = OFF"));

@@ -25,7 +25,10 @@ import org.apache.pekko.actor.testkit.typed.javadsl.ActorTestKit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** What a server tells of the VMs that it may have to take. */
+/**
+ * A server checks each candidate (a VM that could fail over to it) and reports any missing
+ * prerequisites.
+ */
 class FailoverCheckTest {
     private static final ActorTestKit KIT =
             ActorTestKit.create(ConfigFactory.parseString("pekko.loglevel = OFF"));
@@ -75,7 +78,10 @@ class FailoverCheckTest {
         assertThat(checkCount).hasValue(2);
     }
 
-    /** Each look lasts longer than its result counts. */
+    /**
+     * The check timeout exceeds the cache lifetime here, so repeating the hanging checks would
+     * starve the third VM.
+     */
     @Test
     void hangingCheckDoesNotBlockChecksOfOtherVms() {
         var firstHanging = new VmName("one");

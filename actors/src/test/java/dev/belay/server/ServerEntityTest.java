@@ -37,14 +37,18 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The server's shell: what is stored and what is done, and in which order. */
+/**
+ * Tests the event-sourced actor (entity) that tracks one server: which events it persists and which
+ * actions it dispatches. A lost server is fenced, either by waiting for its lease to expire or by
+ * powering it off.
+ */
 class ServerEntityTest {
     private static final Incarnation I1 = new Incarnation(1);
     private static final LeaseTerms DEFAULT_LEASE_TERMS =
             new LeaseTerms(Duration.ofMillis(250), Duration.ofMillis(50), Duration.ofMillis(50));
     private static final VmName WEB = new VmName("web");
 
-    /** Its time passes only when a test says so. */
+    /** Uses manual time, so timers fire only when a test advances the clock. */
     private static final ActorTestKit KIT =
             ActorTestKit.create(
                     ConfigFactory.parseString("pekko.loglevel = WARNING")
@@ -62,7 +66,7 @@ class ServerEntityTest {
     private LeaseTerms leaseTerms = DEFAULT_LEASE_TERMS;
     private EventSourcedBehaviorTestKit<ServerEntity.Message, ServerEvent, ServerState> serverEntity;
 
-    /** Tells the probe what goes out. */
+    /** Forwards dispatched actions to a probe. */
     private final class FakeEnvironment implements ServerEntityEnvironment {
         private final ActorRef<ServerAction> probe;
 
@@ -170,7 +174,7 @@ class ServerEntityTest {
                 new ServerAction.NotifyVm(WEB, new VmInput.Reserved(name, I1, new Epoch(1))));
     }
 
-    /** Whatever happens to it does so before its lease is waited out. */
+    /** Spawns an entity whose lease does not expire during the test. */
     private void spawnWithLongLease() {
         name = new ServerName("server-" + ENTITY_COUNTER.incrementAndGet());
         leaseTerms = new LeaseTerms(Duration.ofMinutes(5), DEFAULT_LEASE_TERMS.renewal(), DEFAULT_LEASE_TERMS.margin());
@@ -183,7 +187,7 @@ class ServerEntityTest {
     }
 
     private void advanceTime(Duration duration) {
-        serverEntity.getState(); // It has dealt with all that came before.
+        serverEntity.getState(); // Wait until the entity has processed all earlier messages.
         ManualTime.get(KIT.system()).timePasses(duration);
     }
 
@@ -259,7 +263,6 @@ class ServerEntityTest {
                 .contains("duration = 5000 ms", "duration = 250 ms", "configuration file");
     }
 
-    /** The next instance calls it again if it is still needed. */
     @Test
     void cancelsPendingPowerOffWhenEntityStops() {
         hasFenceAgent = true;
@@ -344,7 +347,10 @@ class ServerEntityTest {
         assertThat(result.hasNoEvents()).isTrue();
     }
 
-    /** As when a server with many has died: else the last would wait for a write for each. */
+    /**
+     * In a failover, many VMs reserve memory at once. Without batching, each VM would wait for the
+     * journal writes of all earlier VMs.
+     */
     @Test
     void batchesReservationsThatArriveDuringWrite() {
         var unblockWrites = new CountDownLatch(1);

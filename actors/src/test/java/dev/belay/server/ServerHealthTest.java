@@ -17,7 +17,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** What a server's entity hears of its parts. */
+/** Tests how a server reports the health of its hardware components to the cluster. */
 class ServerHealthTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
     private static final Map<VmName, String> MISSING_PREREQUISITES = Map.of(Samples.WEB, "there is no such bridge");
@@ -38,7 +38,10 @@ class ServerHealthTest {
         KIT.shutdownTestKit();
     }
 
-    /** It may get lost; but nobody waits for it, as somebody may for what is sick. */
+    /**
+     * Reports are repeated because they can be lost. Only reports of unhealthy components are
+     * urgent.
+     */
     @Test
     void repeatsHealthyReportsLessOftenThanUnhealthyReports() {
         int ticks = 200;
@@ -72,7 +75,10 @@ class ServerHealthTest {
         assertThat(reports).isEmpty();
     }
 
-    /** What is told of a VM comes after all that was told before. */
+    /**
+     * Triggers a marker report and waits for it, which shows that all earlier messages have been
+     * processed.
+     */
     private void awaitAllReports() {
         var marker = new ServerInput.MissingPrerequisitesReported(Samples.I3, MISSING_PREREQUISITES);
         healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.I3)));

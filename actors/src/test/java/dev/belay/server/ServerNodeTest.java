@@ -43,7 +43,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What the VMs' entities hear of a server. */
+/** Tests how a server starts its VMs and reports their events to the cluster. */
 class ServerNodeTest {
     private static final ActorTestKit KIT =
             ActorTestKit.create(
@@ -53,7 +53,6 @@ class ServerNodeTest {
             new LeaseTerms(Duration.ofSeconds(3), Duration.ofSeconds(1), Duration.ofSeconds(1));
     private static final String BOOT_ID = "boot";
 
-    /** Of two in lockstep the first. */
     private static final ReplicaStatus RUNNING_PRIMARY =
             new ReplicaStatus(Samples.ALPHA_REPLICA, true, "", new PairRole.Primary(Samples.BETA_REPLICA));
 
@@ -69,7 +68,7 @@ class ServerNodeTest {
         KIT.shutdownTestKit();
     }
 
-    /** Its one guest is asked to power off, and takes its time. */
+    /** Returns a hypervisor with one running guest. Requests to stop the guest never complete. */
     @SuppressWarnings("unchecked")
     private Hypervisor fakeHypervisor() {
         InvocationHandler handler =
@@ -125,7 +124,6 @@ class ServerNodeTest {
                 false);
     }
 
-    /** Of the start of that one. */
     private CompletableFuture<ReplicaStatus> startResult(RunRight runRight) {
         return startResults.computeIfAbsent(runRight, _ -> new CompletableFuture<>());
     }
@@ -189,7 +187,10 @@ class ServerNodeTest {
         }
     }
 
-    /** Or it would stay off when the server comes back. */
+    /**
+     * A guest that powers itself off is not restarted, so such a report would leave the VM stopped
+     * for good.
+     */
     @Test
     void serverShutdownIsNotReportedAsGuestPowerOff() throws Exception {
         try (var leaseRenewer = createLeaseRenewer()) {

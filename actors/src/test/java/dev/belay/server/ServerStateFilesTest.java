@@ -15,7 +15,10 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a server keeps over restarts of the node's process. */
+/**
+ * Tests the state that a server keeps across process restarts: its incarnation (generation number),
+ * and each VM's epoch floor (the highest instance number that the server has used).
+ */
 class ServerStateFilesTest {
     private static final LeaseTerms LEASE_TERMS =
             new LeaseTerms(Duration.ofSeconds(3), Duration.ofMillis(500), Duration.ofMillis(250));

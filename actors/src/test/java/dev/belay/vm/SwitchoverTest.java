@@ -31,9 +31,15 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Whoever asks for a switchover hears what came of it, and nothing before. */
+/**
+ * A switchover makes a VM's secondary instance take over from its primary. The request must not be
+ * answered until the outcome is known.
+ */
 class SwitchoverTest {
-    /** Time stands still, else the entity itself would say HandOver after a second. */
+    /**
+     * Uses manual time so that the tests control the {@code HandOver} input, which completes a
+     * switchover. The entity's timer would otherwise send it after one second.
+     */
     private static final ActorTestKit KIT =
             ActorTestKit.create(
                     ConfigFactory.parseString("pekko.loglevel = WARNING")
@@ -124,7 +130,8 @@ class SwitchoverTest {
         requestSwitchover();
         isBetaReachable = false;
 
-        // Of another pair, and the one that nobody asked for.
+        // The first handover is for a different pair, and the second was not requested by a user.
+        // Neither triggers the reply.
         deliver(new VmInput.HandOver(secondary, primary, true));
         deliver(new VmInput.HandOver(primary, secondary, false));
         replies.expectNoMessage(Duration.ofMillis(20));
@@ -192,7 +199,7 @@ class SwitchoverTest {
 
         @Override
         public void dispatch(VmName vm, VmAction action) {
-            // Nobody is there.
+            // These tests ignore actions.
         }
     }
 }

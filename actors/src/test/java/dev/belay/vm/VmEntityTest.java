@@ -31,7 +31,10 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The VM's shell: what is stored and what is done, and in which order. */
+/**
+ * Tests the event-sourced actor (entity) that manages one VM: which events it persists and which
+ * actions it dispatches. A {@code RunRight} permits one server to run the VM.
+ */
 class VmEntityTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final Incarnation I1 = new Incarnation(1);
@@ -41,7 +44,10 @@ class VmEntityTest {
                     ConfigFactory.parseString("pekko.loglevel = WARNING")
                             .withFallback(EventSourcedBehaviorTestKit.config()));
 
-    /** A new id per test keeps tests apart; clearing the store would restart the actor. */
+    /**
+     * Each test uses a new entity ID for isolation. Clearing the journal instead would restart the
+     * actor.
+     */
     private static final AtomicInteger ENTITY_COUNTER = new AtomicInteger();
 
     private final TestProbe<VmAction> actions = KIT.createTestProbe();
@@ -69,7 +75,7 @@ class VmEntityTest {
                                 Optional.empty())));
     }
 
-    /** Tells the probe what goes out. */
+    /** Forwards dispatched actions to a probe. */
     private static final class FakeEnvironment implements VmEntityEnvironment {
         private final ActorRef<VmAction> probe;
         private volatile ClusterView clusterView = viewWithFreeMemory(4096);
@@ -134,7 +140,7 @@ class VmEntityTest {
         environment.clusterView = viewWithFreeMemory(16);
         vmEntity.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
                 new VmEntity.Request(new VmInput.Create(spec, true), replyTo));
-        // Long enough for looks in vain.
+        // Wait long enough for placement to be retried without success.
         actions.expectNoMessage(Duration.ofMillis(2500));
 
         environment.clusterView = viewWithFreeMemory(4096);
@@ -202,7 +208,7 @@ class VmEntityTest {
         vmEntity.restart();
 
         int startCount = 0;
-        while (startCount < 2) { // Once when the right was granted, once more after the restart.
+        while (startCount < 2) { // The command is sent once before the restart and once after it.
             if (actions.receiveMessage() instanceof VmAction.StartReplica start) {
                 assertThat(start).isEqualTo(new VmAction.StartReplica(runRight, spec, DiskHistory.NONE));
                 startCount++;

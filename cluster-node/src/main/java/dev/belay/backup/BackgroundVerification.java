@@ -15,8 +15,8 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * Verifies a backup while another program reads the same files, so that both share the page cache.
- * Closing it cancels the verification.
+ * Verifies a backup on a background thread while another program reads the same files, so that both
+ * share the page cache. {@link #close} cancels the verification.
  */
 public final class BackgroundVerification implements AutoCloseable {
     private static final long POLL_MILLIS = 100;
@@ -25,7 +25,10 @@ public final class BackgroundVerification implements AutoCloseable {
     private volatile ByteCount verifiedBytes = new ByteCount(0, 0);
     private volatile TimeMark lastProgress = TimeMark.now();
 
-    /** Starts a verification, which reports its progress and returns the damage that it finds. */
+    /**
+     * Starts the verification.
+     * @param verification takes a progress listener and returns a description of the damage, if any
+     */
     public BackgroundVerification(Function<Consumer<ByteCount>, Optional<String>> verification) {
         result = new FutureTask<>(() -> verification.apply(this::onProgress));
         Thread.ofPlatform().daemon().name("backup-check").start(result);
@@ -40,9 +43,8 @@ public final class BackgroundVerification implements AutoCloseable {
     }
 
     /**
-     * Waits for the result.
-     *
-     * @param progress is called several times a second, and throws to stop waiting
+     * Waits for the verification and returns a description of the damage, if any.
+     * @param progress called several times per second; may throw an exception to abort the wait
      */
     public Optional<String> await(Consumer<ByteCount> progress) throws IOException {
         while (true) {

@@ -13,17 +13,29 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** How incremental backups depend on each other. Blocks. */
+/**
+ * Resolves the dependencies between incremental backups, and deletes backups without breaking a
+ * chain. All methods block.
+ */
 public final class BackupChain {
-    /** Restoring opens each link, and one damaged link spoils all later ones. */
+    /**
+     * Chains are limited because a restore opens every backup in the chain, and a damaged backup
+     * invalidates all later backups.
+     */
     public static final int MAX_LENGTH = 16;
 
-    /** Marks a backup that was removed while others depended on it. */
+    /**
+     * The file that marks a backup as removed. A marked backup is hidden, but stays on disk while
+     * other backups depend on it.
+     */
     private static final String REMOVED_MARKER = "removed";
 
     private BackupChain() {}
 
-    /** Returns the backups that this one depends on, nearest first. The last may be missing. */
+    /**
+     * Returns the backups that the given backup depends on, nearest first. The last ancestor may no
+     * longer exist.
+     */
     static List<BackupDirectory> ancestors(BackupDirectory backup) {
         return Stream.iterate(
                         backup.parent(),
@@ -35,8 +47,9 @@ public final class BackupChain {
     }
 
     /**
-     * Returns the names of the backups that are based on each one. Unfinished, renamed and foreign
-     * ones count, too. Fails if it cannot be determined for a backup of this VM.
+     * Maps each backup's name to the names of its children. Unfinished backups, renamed backups and
+     * backups of other VMs also count as children.
+     * @throws IOException if the parent of one of this VM's backups cannot be determined
      */
     static Map<String, Set<String>> childrenByParent(Path target, String vm) throws IOException {
         var children = new HashMap<String, Set<String>>();
@@ -56,7 +69,7 @@ public final class BackupChain {
         return Files.exists(backup.path().resolve(REMOVED_MARKER));
     }
 
-    /** Deletes a backup, or hides it until no other one depends on it. */
+    /** Marks a backup as removed. Its files are deleted once no other backup depends on it. */
     public static void remove(BackupDirectory backup, RemovalGuard guard) throws IOException {
         var children = childrenByParent(backup.path().resolveSibling(""), backup.vmName());
         guard.remove(
@@ -81,7 +94,6 @@ public final class BackupChain {
                 .anyMatch(BackupSeries.realPath(backup.path())::equals);
     }
 
-    /** Deletes this backup and then its ancestors, as far as they are removed and not needed. */
     private static void deleteIfMarkedAndUnused(
             BackupDirectory backup, Map<String, Set<String>> children, Set<String> directoriesInUse)
             throws IOException {
@@ -92,7 +104,10 @@ public final class BackupChain {
         }
     }
 
-    /** Deletes a backup that has no children, and the removed ones that only it needed. */
+    /**
+     * Deletes a backup that has no children, and then those ancestors that are marked as removed
+     * and are no longer needed.
+     */
     static void delete(
             BackupDirectory backup, Map<String, Set<String>> children, Set<String> directoriesInUse)
             throws IOException {

@@ -22,8 +22,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Reads and writes the files of one backup. Its content is untrusted: others may write to the
- * share. Blocks.
+ * Reads and writes the directory of one backup, which holds the disk images, the VM specification
+ * and a manifest. The content is untrusted, because other programs may write to the backup storage.
+ * Methods that access files block.
  */
 public record BackupDirectory(Path path) {
     public static final String SPEC_FILE = "vm.json";
@@ -44,7 +45,7 @@ public record BackupDirectory(Path path) {
                     .enable(DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES)
                     .enable(SerializationFeature.INDENT_OUTPUT).build();
 
-    /** Lists the subdirectories of a target by name, without following links. */
+    /** Lists the subdirectories of {@code target}, sorted by name. Symbolic links are skipped. */
     public static List<BackupDirectory> listIn(Path target) throws IOException {
         try (var entries = Files.list(target)) {
             return entries.filter(entry -> Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS))
@@ -62,7 +63,10 @@ public record BackupDirectory(Path path) {
         return name().endsWith(UNFINISHED_SUFFIX);
     }
 
-    /** Whether it holds a backup, or is named like one and may have lost its files. */
+    /**
+     * Returns whether this is a backup. A matching directory name is enough, because a damaged
+     * backup may have lost its files.
+     */
     public boolean isBackup() {
         return hasManifest()
                 || Files.exists(path.resolve(SPEC_FILE))
@@ -87,14 +91,17 @@ public record BackupDirectory(Path path) {
         }
     }
 
-    /** Returns the backup that this one is based on, which may be missing. */
+    /** Returns the parent of an incremental backup. The parent's directory may no longer exist. */
     public Optional<BackupDirectory> parent() {
         return manifest()
                 .flatMap(BackupManifest::parent)
                 .map(name -> new BackupDirectory(path.resolveSibling(name)));
     }
 
-    /** Returns the backups that the images' headers name, for when the manifest is unreadable. */
+    /**
+     * Returns the names of the directories that hold the images' qcow2 backing files. These names
+     * identify the parent when the manifest is unreadable.
+     */
     List<String> backingDirectories() throws IOException {
         var names = new ArrayList<String>();
         for (var name : fileNames()) {
@@ -130,7 +137,7 @@ public record BackupDirectory(Path path) {
         }
     }
 
-    /** Returns the VM's name; an empty text if nothing tells it. */
+    /** Returns the VM's name, or an empty string if it cannot be determined. */
     public String vmName() {
         return manifest()
                 .map(BackupManifest::vm)
@@ -142,7 +149,9 @@ public record BackupDirectory(Path path) {
                 .orElse("");
     }
 
-    /** Returns the space that a restore needs; without a manifest, only a lower bound. */
+    /**
+     * Returns the space that a restore needs. Without a manifest, the result is only a lower bound.
+     */
     public long restoredBytes() {
         return manifest()
                 .map(BackupManifest::restoredBytes)
@@ -164,7 +173,6 @@ public record BackupDirectory(Path path) {
         Files.writeString(path.resolve(name), JSON.writeValueAsString(json) + "\n");
     }
 
-    /** Returns the names of all entries. */
     public List<String> fileNames() throws IOException {
         try (var entries = Files.list(path)) {
             return entries.map(entry -> entry.getFileName().toString()).sorted().toList();
@@ -201,17 +209,16 @@ public record BackupDirectory(Path path) {
     }
 
     /**
-     * Points a specification's disks at this backup's images, and states their sizes: with those, a
-     * VM that has run needs the images no longer.
-     *
-     * @param location where servers will find this directory
+     * Returns a copy of the specification in which the disks refer to this backup's images. The
+     * disks also get explicit sizes, so that the VM does not need the images after its first start.
+     * @param location the path of this directory on the servers
      */
     public ObjectNode withImages(ObjectNode specification, Path location) {
         var spec = specification.deepCopy();
         for (var disk : backedUpDisks(spec)) {
             var image = imageFileName(disk);
             disk.put("image", location.resolve(image).toString());
-            // UEFI's flash has a fixed size.
+            // The UEFI variable store has a fixed size.
             if (!disk.path("bus").asText().equalsIgnoreCase("flash")
                     && disk.path("sizeMiB").asText("0").equals("0")) {
                 diskSize(image).ifPresent(size -> disk.put("sizeMiB", Math.ceilDiv(size, MIB)));
@@ -221,12 +228,14 @@ public record BackupDirectory(Path path) {
     }
 
     /**
-     * Renames a specification. Unless {@code keepsIdentity}, the VM gets new MACs and a new UUID.
+     * Changes the VM name in a specification. If {@code keepsIdentity} is false, the VM also gets
+     * new MAC addresses and a new UUID.
      */
     public static void rename(ObjectNode spec, String name, boolean keepsIdentity) {
         if (spec.path("cloudInit") instanceof ObjectNode cloudInit
                 && !cloudInit.hasNonNull("instance")) {
-            // Otherwise cloud-init would set up a guest again that is full of data.
+            // Keep the instance ID, or cloud-init would repeat the first-boot setup in the restored
+            // guest.
             cloudInit.put("instance", spec.path("name").asText());
         }
         spec.put("name", name);
@@ -241,7 +250,10 @@ public record BackupDirectory(Path path) {
         }
     }
 
-    /** Returns the virtual size from a qcow2 header; empty if there is none. */
+    /**
+     * Returns the virtual size of an image in bytes; empty if the image is not a readable qcow2
+     * file.
+     */
     public Optional<Long> diskSize(String image) {
         if (!Files.isRegularFile(path.resolve(image))) {
             return Optional.empty();
@@ -256,7 +268,8 @@ public record BackupDirectory(Path path) {
     }
 
     /**
-     * Deletes the backup. An interrupted deletion leaves an unfinished directory with its manifest.
+     * Deletes the backup. The directory is marked as unfinished first and the manifest is deleted
+     * last, so that an interrupted deletion can be recognized and completed.
      */
     public void delete() throws IOException {
         if (!isUnfinished()) {
@@ -277,7 +290,7 @@ public record BackupDirectory(Path path) {
         Files.delete(path);
     }
 
-    /** Empties the CD drives of a specification, and returns whether any had a medium. */
+    /** Empties the CD drives of a specification, and returns whether any drive held an ISO. */
     public static boolean ejectIsos(ObjectNode spec) {
         boolean hadIso = false;
         for (var drive : spec.path("cdroms")) {

@@ -7,16 +7,16 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * The content of {@code backup.json}. Backups made by 0.2.0 have none.
- *
- * @param directory the name it was created under; a renamed or copied backup is exempt from
- *     retention
- * @param origin empty if it was made during an update from 0.2.0
- * @param files empty until the backup is complete
+ * The content of {@code backup.json}, which describes a backup. Backups created by Belay 0.2.0 have
+ * no manifest.
+ * @param directory the original directory name; a backup found under another name was renamed or
+ * copied, and is never pruned
+ * @param origin empty if the backup was created while the cluster was being updated from 0.2.0
+ * @param files checksums by file name; empty until the backup is complete
  * @param restoredBytes the space that the restored disks need
- * @param parent the directory next to this one whose images these are based on
- * @param unchanged whether its disks are the same as its parent's
- * @param snapshot its name, if it is a snapshot
+ * @param parent the sibling directory on which an incremental backup is based
+ * @param unchanged whether the disks are identical to the parent's
+ * @param snapshot the snapshot name, if the backup is a snapshot
  */
 public record BackupManifest(
         int format,
@@ -36,10 +36,10 @@ public record BackupManifest(
     }
 
     /**
-     * Whose backup it is.
-     *
-     * @param predecessors IDs of the earlier VMs from whose backups this VM was restored
-     * @param sequence its place in the series, which depends on no clock
+     * Identifies the cluster, VM and series that a backup belongs to. A series, such as the daily
+     * backups, is numbered and pruned as a group.
+     * @param predecessors the IDs that this VM had before it was restored from a backup
+     * @param sequence the position in the series; it orders backups without relying on clocks
      */
     public record Origin(
             String clusterId,

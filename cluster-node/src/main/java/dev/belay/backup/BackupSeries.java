@@ -23,18 +23,19 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * The backups in a target directory that provably belong to one cluster, VM and series. Only
- * manifests and the journal count as proof, never names or clocks. Blocks.
+ * Numbers and prunes one series of a VM's backups, such as its daily backups, in a target
+ * directory. Only the manifests and the journal (the cluster's event log) determine whether a
+ * backup belongs to the series; name patterns and timestamps do not. Any method that accesses the
+ * directory blocks.
  */
 public record BackupSeries(Path target, String vm, BackupContext context) {
 
     private static final Duration ABANDONED_AFTER = Duration.ofHours(12);
 
     /**
-     * What retention did.
-     *
-     * @param removed directory names
-     * @param warnings why it left a backup that the user may expect to be gone
+     * The result of applying the retention limit.
+     * @param removed the names of the deleted directories
+     * @param warnings the reasons for keeping backups that the user may expect to be deleted
      */
     public record PruneResult(List<String> removed, List<String> warnings) {}
 
@@ -51,7 +52,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                         .collect(Collectors.toSet());
         var predecessors = new TreeSet<String>();
         var origins = new ArrayList<Origin>();
-        // It may have been restored from another target.
+        // The VM may have been restored from another target directory.
         var backups = new LinkedHashSet<>(BackupDirectory.listIn(target));
         imageDirectories.forEach(source -> backups.add(new BackupDirectory(source)));
         for (var backup : backups) {
@@ -76,9 +77,9 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     }
 
     /**
-     * Returns the backup to base the next one on; empty if that has to begin a new chain.
-     *
-     * @param keepCount no chain gets longer than this, or its first backups could never be removed
+     * Returns the parent for the next backup, or empty if the next backup must start a new chain.
+     * @param keepCount the retention limit; it also limits the chain length, because the oldest
+     * backups of a longer chain could never be removed
      */
     Optional<BackupDirectory> findParent(Origin nextOrigin, int keepCount) throws IOException {
         int maxChainLength = keepCount > 0 ? Math.min(keepCount, BackupChain.MAX_LENGTH) : BackupChain.MAX_LENGTH;
@@ -88,7 +89,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                         sequenceOf(backup, nextOrigin).map(number -> new NumberedBackup(backup, number)).stream())
                 .max(Comparator.comparingLong(NumberedBackup::sequence))
                 .map(NumberedBackup::backup)
-                // An unchanged backup stays a leaf, so that retention can remove it as a duplicate.
+                // A backup that is identical to its parent gets no children, so that it can be
+                // pruned as a duplicate.
                 .flatMap(newest ->
                         newest.manifest().filter(BackupManifest::unchanged).isPresent()
                                 ? newest.parent()
@@ -98,7 +100,10 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                                 && BackupChain.ancestors(parent).size() + 2 <= maxChainLength);
     }
 
-    /** Returns an origin that only says whose backup it is, without reading the target. */
+    /**
+     * Returns an origin without sequence number or predecessors. This method does not access the
+     * target directory.
+     */
     Origin unnumberedOrigin() {
         return originWithSequence(0, Set.of());
     }
@@ -112,7 +117,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                 sequence);
     }
 
-    /** Returns the origin if this cluster made the backup, of a VM with this name. */
+    /** Returns the backup's origin if its cluster and VM name match this series. */
     private Optional<Origin> matchingOrigin(BackupDirectory backup) {
         return backup.manifest()
                 .filter(manifest ->
@@ -122,11 +127,10 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     }
 
     /**
-     * Removes older complete backups until {@code keepCount} are left, except those that others depend
-     * on.
-     *
-     * @param completed the backup that was just completed; it always stays
-     * @param directoriesInUse directories with files that a VM needed when the backup began
+     * Removes older complete backups until {@code keepCount} are left. A backup is kept if another
+     * backup depends on it.
+     * @param completed the backup that was just completed; it is always kept
+     * @param directoriesInUse the directories whose files were needed by a VM when the backup began
      */
     public PruneResult prune(BackupDirectory completed, int keepCount, Set<String> directoriesInUse, RemovalGuard guard)
             throws IOException {
@@ -165,7 +169,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                                         && imageChecksums(candidate.backup()).equals(checksums))
                         .collect(Collectors.toSet());
         var children = BackupChain.childrenByParent(target, vm);
-        // Newest first, so that an interruption leaves no backup without its parent.
+        // Remove the newest first, so that every remaining backup still has its parent if pruning
+        // is interrupted.
         for (var candidate :
                 Retention.selectForRemoval(olderBackups, keepCount, duplicates::contains, NumberedBackup::sequence).stream()
                         .sorted(Comparator.comparingLong(NumberedBackup::sequence).reversed())
@@ -182,8 +187,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     }
 
     /**
-     * Returns the backup's place in this series. Those known only from the journal come before all
-     * others.
+     * Returns the backup's position in this series; empty if it is not in the series. A backup that
+     * has no origin but is listed in the journal gets a negative position.
      */
     private Optional<Long> sequenceOf(BackupDirectory backup, Origin newestOrigin) {
         var manifest = backup.manifest();
@@ -203,7 +208,10 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         return images;
     }
 
-    /** Whether no retention will ever remove the backup. */
+    /**
+     * Returns whether the backup has no origin or belongs to an unrelated VM that had the same
+     * name. Such a backup is never pruned.
+     */
     private boolean isOrphan(BackupDirectory backup, Origin newestOrigin) {
         return backup.origin().isEmpty()
                 || matchingOrigin(backup)
@@ -212,7 +220,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                         .isPresent();
     }
 
-    /** Returns why the backup stays; empty if it is gone. */
+    /** Deletes the backup, or returns the reason why it was kept. */
     private static Optional<String> tryRemove(
             BackupDirectory backup,
             Set<String> directoriesInUse,
@@ -247,9 +255,10 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     }
 
     /**
-     * Removes unfinished backups of this VM that a crashed server left, and returns their names.
-     *
-     * @param now by the target's clock, which also stamps the files of a backup in progress
+     * Removes this VM's unfinished backups if they were abandoned, as after a server crash, and
+     * returns their names.
+     * @param now the current time on the backup storage's clock, which also sets the files'
+     * modification times
      */
     public List<String> removeAbandoned(Instant now) throws IOException {
         var removed = new ArrayList<String>();

@@ -18,31 +18,36 @@ import java.util.stream.Stream;
 
 /**
  * The result of comparing a backup with its checksums.
- *
- * @param problems what is damaged, one phrase per file
+ * @param problems a description of each damaged file
  */
 public record BackupVerification(Integrity result, List<String> problems) {
     public enum Integrity {
         INTACT,
-        /** All files are there, but the backup was made by 0.2.0, without checksums. */
+        /** All files exist, but the backup was created by Belay 0.2.0 and has no checksums. */
         UNVERIFIABLE,
         DAMAGED
     }
 
-    /** Reads every file of the backup, and the images that it depends on. */
+    /**
+     * Verifies every file of the backup and, if the backup is incremental, the images of its
+     * ancestors.
+     */
     public static BackupVerification of(BackupDirectory backup, Consumer<ByteCount> progress) {
         return of(backup, progress, new HashMap<>());
     }
 
     /**
-     * @param resultCache the results for files that were read before, so that a chain is read only once
+     * Verifies a backup, reusing earlier results.
+     * @param resultCache the results by file, so that ancestors shared by several backups are read
+     * only once
      */
     public static BackupVerification of(
             BackupDirectory backup,
             Consumer<ByteCount> progress,
             Map<Path, Optional<String>> resultCache) {
         var problems = new ArrayList<>(findMissingFiles(backup));
-        // Disk by disk, which is the order in which a backup reads its chain.
+        // Sort the files by disk, newest first. An incremental backup may be reading them
+        // concurrently, and it also proceeds disk by disk.
         var files =
                 new TreeMap<Path, Checksum>(
                         Comparator.comparing(Path::getFileName)
@@ -71,7 +76,10 @@ public record BackupVerification(Integrity result, List<String> problems) {
                 problems.isEmpty() ? resultIfUndamaged : Integrity.DAMAGED, List.copyOf(problems));
     }
 
-    /** Finds what can be seen without reading the images: missing and truncated files. */
+    /**
+     * Reports missing and truncated files in the backup and its ancestors, without computing
+     * checksums.
+     */
     public static List<String> findMissingFiles(BackupDirectory backup) {
         var problems = new ArrayList<>(findMissingFilesIgnoringAncestors(backup));
         var chain = BackupChain.ancestors(backup);
@@ -133,7 +141,10 @@ public record BackupVerification(Integrity result, List<String> problems) {
         return problems;
     }
 
-    /** Checks one disk image; empty if it is intact or belongs to no backup with checksums. */
+    /**
+     * Verifies one disk image and its backing images, and describes the first damage found. Images
+     * without a recorded checksum are skipped.
+     */
     public static Optional<String> verifyImage(Path image, Consumer<ByteCount> progress) {
         var backup = new BackupDirectory(image.resolveSibling(""));
         var name = String.valueOf(image.getFileName());

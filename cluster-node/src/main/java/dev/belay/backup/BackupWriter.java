@@ -27,8 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Creates one backup directory. It gets its final name only when it is complete and flushed.
- * Blocks.
+ * Writes one backup. Its directory has a temporary name until all files are complete and flushed.
+ * Any method that accesses files blocks.
  */
 public final class BackupWriter {
     public static final String RETENTION_PAUSED_WARNING =
@@ -47,7 +47,10 @@ public final class BackupWriter {
     private volatile Optional<BackupDirectory> parent = Optional.empty();
     private boolean unchanged;
 
-    /** Creates the unfinished directory. Reads no other backup, as the guest may be frozen. */
+    /**
+     * Creates the directory under its temporary name. The guest may be frozen during this call, so
+     * reading other backups is left to {@link #assignSequence}.
+     */
     public BackupWriter(String vm, BackupParameters parameters, Optional<BackupContext> context)
             throws IOException {
         this.vm = vm;
@@ -80,7 +83,7 @@ public final class BackupWriter {
                 series.flatMap(backupSeries -> backupSeries.context().options().snapshot()));
     }
 
-    /** Takes the next place in the series. Call this before copying. */
+    /** Assigns the next sequence number in the series. Call this before copying the disks. */
     public void assignSequence() throws IOException {
         if (series.isPresent()) {
             origin = Optional.of(series.get().nextOrigin());
@@ -88,21 +91,21 @@ public final class BackupWriter {
         }
     }
 
-    /** Chooses the backup that this one is based on. Call this after {@link #assignSequence}. */
+    /** Chooses the parent for an incremental backup. Call this after {@link #assignSequence}. */
     public void chooseParent() throws IOException {
         parent =
                 series.isPresent()
                         ? series.get().findParent(origin.orElseThrow(), parameters.keep())
                         : Optional.empty();
-        // Before it is read, so that another server's retention leaves it alone.
+        // Record the parent in the manifest now, so that another server does not prune the parent
+        // while it is being read.
         draft.write(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
     }
 
     /**
-     * Reads the parent's whole chain, and drops the parent if that is damaged. May run on another
-     * thread.
-     *
-     * @return why the backup has to be a full one
+     * Verifies the parent's whole chain, and falls back to a full backup if the chain is damaged.
+     * This method may run on another thread.
+     * @return the reason for the fallback, if any
      */
     public Optional<String> verifyParent(Consumer<ByteCount> progress) {
         if (parent.isEmpty()) {
@@ -119,19 +122,25 @@ public final class BackupWriter {
                         .formatted(parentBackup.name(), String.join("; ", verification.problems())));
     }
 
-    /** Returns the image that a disk is based on, relative to this backup. */
+    /**
+     * Returns the path of the disk's image in the parent backup. The path is relative to this
+     * backup's directory.
+     */
     public Optional<Path> backingImage(String disk) {
         var image = disk + ".qcow2";
         return parent.filter(parentBackup -> parentBackup.imageNames().contains(image))
                 .map(parentBackup -> Path.of("..", parentBackup.name(), image));
     }
 
-    /** Notes that no disk differs from its base. */
+    /** Records that no disk differs from the parent backup. */
     public void markUnchanged() {
         unchanged = true;
     }
 
-    /** Finds a free name: another cluster may back up a VM of the same name in the same second. */
+    /**
+     * Creates the temporary directory and returns the final path. A number is appended if the name
+     * is taken, because another cluster may back up an identically named VM in the same second.
+     */
     private static Path reserveDirectory(Path requestedPath) throws IOException {
         for (int n = 1; ; n++) {
             var path = n == 1 ? requestedPath : Path.of(requestedPath + "-" + n);
@@ -153,17 +162,19 @@ public final class BackupWriter {
         return Path.of(path + BackupDirectory.UNFINISHED_SUFFIX);
     }
 
-    /** Returns where the complete backup will be. */
+    /** Returns the final path of the backup. */
     public Path path() {
         return path;
     }
 
-    /** Returns the file to write a disk to. */
     public Path imagePath(String disk) {
         return draft.path().resolve(disk + ".qcow2");
     }
 
-    /** Keeps a backup that waits or only reads for hours from counting as abandoned. */
+    /**
+     * Updates the manifest's modification time. A running backup may write nothing for hours, and
+     * would otherwise be considered abandoned.
+     */
     public void touch() {
         var _ =
                 draft.path()
@@ -172,7 +183,6 @@ public final class BackupWriter {
                         .setLastModified(System.currentTimeMillis());
     }
 
-    /** Frees the space of abandoned attempts, if possible. */
     public void removeAbandonedBackups() {
         try {
             if (series.isPresent()) {
@@ -186,7 +196,10 @@ public final class BackupWriter {
         }
     }
 
-    /** Adds the specification and the checksums. After this the backup survives a power cut. */
+    /**
+     * Writes the specification and the checksums, and gives the directory its final name. The
+     * backup is durable when this method returns.
+     */
     public void complete(long restoredBytes, Consumer<ByteCount> progress) throws IOException {
         var spec = (ObjectNode) Mappers.PLAIN.readTree(parameters.specification());
         draft.write(BackupDirectory.SPEC_FILE, draft.withImages(spec, path));
@@ -209,7 +222,10 @@ public final class BackupWriter {
         DurableFile.force(path.resolveSibling(""));
     }
 
-    /** Applies retention. The new backup is good even if that fails. */
+    /**
+     * Applies the retention limit. Failures are only warnings, because the new backup is still
+     * valid.
+     */
     public BackupSeries.PruneResult prune(RemovalGuard guard) {
         var warnings = new ArrayList<String>();
         if (parameters.keep() > 0 && series.isEmpty()) {
@@ -233,7 +249,7 @@ public final class BackupWriter {
         return new BackupSeries.PruneResult(List.copyOf(removedBackups), warnings);
     }
 
-    /** Removes what was written, unless the backup is complete. */
+    /** Deletes the files written so far, unless the backup is complete. */
     public void discard() {
         try {
             if (Files.isDirectory(draft.path())) {

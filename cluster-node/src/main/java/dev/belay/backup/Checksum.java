@@ -15,9 +15,9 @@ public record Checksum(long bytes, String sha256) {
     private static final int BUFFER_BYTES = 1 << 20;
 
     /**
-     * Reads the whole file.
-     *
-     * @param progress gets the length of each block; what it throws cancels the reading
+     * Computes the checksum of a file.
+     * @param progress receives the length of each block that is read; may throw an exception to
+     * cancel the computation
      */
     public static Checksum of(Path file, LongConsumer progress) throws IOException {
         try (var in = Files.newInputStream(file)) {
@@ -33,7 +33,9 @@ public record Checksum(long bytes, String sha256) {
         }
     }
 
-    /** Adds up block lengths, and reports the sum after each block. */
+    /**
+     * Returns a listener that adds up block lengths and reports the running total after each block.
+     */
     public static LongConsumer cumulativeProgress(long total, Consumer<ByteCount> progress) {
         var bytesRead = new AtomicLong();
         return blockLength -> progress.accept(new ByteCount(bytesRead.addAndGet(blockLength), total));

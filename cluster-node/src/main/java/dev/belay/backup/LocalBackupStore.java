@@ -23,18 +23,18 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 
-/** {@link BackupStore} on this server's file systems. */
+/** Lists, verifies and removes backups on this server's file systems. */
 public final class LocalBackupStore implements BackupStore {
-    /** The list has to fit into one message. */
+    /** Keeps the list small enough to be sent to another node in one message. */
     private static final int MAX_LISTED = 200;
 
-    /** Storage that hangs must not collect threads. */
+    /** Limits how many threads can get stuck when the storage hangs. */
     private final Semaphore ioThreadPermits = new Semaphore(8);
 
     private final AdmissionControl admission;
     private volatile RemovalGuard guard = RemovalGuard.NONE;
 
-    /** Runs work on this many bytes once the server has capacity for it. */
+    /** Runs a task once the server has the capacity to process the given number of bytes. */
     public interface AdmissionControl {
         void run(long bytes, Consumer<String> waitListener, Await.Step work) throws IOException;
     }
@@ -78,7 +78,7 @@ public final class LocalBackupStore implements BackupStore {
                     }
                 }
             }
-            // Snapshots come first, so that many backups cannot hide one.
+            // Snapshots sort first, so that the limit drops ordinary backups rather than snapshots.
             return backups.stream()
                     .sorted(
                             Comparator.comparing((Map.Entry<BackupDirectory, BackupManifest> entry) ->
@@ -117,7 +117,10 @@ public final class LocalBackupStore implements BackupStore {
                         Map.of("restoredBytes", backup.restoredBytes(), "specification", spec)));
     }
 
-    /** Reads on another thread, so that a hung mount cannot keep its place in the queue. */
+    /**
+     * Throws if the backup is damaged. The files are read on another thread, so that a hung mount
+     * cannot hold up the tasks that are waiting in {@link AdmissionControl}.
+     */
     private static void requireIntact(BackupDirectory backup, ProgressJob job) throws IOException {
         try (var verification =
                 new BackgroundVerification(progress ->

@@ -23,17 +23,20 @@ import java.util.Optional;
 import java.util.Set;
 import picocli.CommandLine;
 
-/** The commands that talk to a cluster, to be added to the launcher's own. */
+/**
+ * Provides the {@code belay} subcommands that call a cluster's HTTP API. The main class combines
+ * them with the subcommands that run locally.
+ */
 public final class CliCommands {
     private CliCommands() {}
 
-    /** {@code vm}, {@code server}, {@code disarm} and so on, as picocli takes them. */
+    /** Returns a picocli command object for each top-level subcommand. */
     public static List<Object> all() {
         return all(name -> Optional.ofNullable(System.getenv(name)));
     }
 
     /**
-     * Lets a command line, with the commands that it has by now, say in few words what is wrong.
+     * Installs {@link UsageErrorHandler} on the command line and on the subcommands added so far.
      */
     public static CommandLine withConciseErrors(CommandLine commandLine) {
         return commandLine.setParameterExceptionHandler(new UsageErrorHandler());
@@ -61,7 +64,10 @@ public final class CliCommands {
                 new UpdateCommand(environment));
     }
 
-    /** Translates what people type out of habit from other tools. */
+    /**
+     * Translates syntax that is common in other tools, such as {@code node ls} and {@code -o json},
+     * to Belay's syntax.
+     */
     public static String[] expandAliases(String... rawArgs) {
         var args = new ArrayList<>(List.of(rawArgs));
         if (args.size() > 1
@@ -76,7 +82,7 @@ public final class CliCommands {
                     1,
                     Map.of("ls", "list", "rm", "remove").getOrDefault(args.get(1), args.get(1)));
         }
-        // This command's -o names a file.
+        // Skip the screenshot command, whose -o option takes a file name.
         for (int i = 0; i < args.size() && !args.contains("screenshot"); i++) {
             if (Set.of("-o", "--output").contains(args.get(i))
                     && i + 1 < args.size()

@@ -10,13 +10,15 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /**
- * Says in a line or two what is wrong with a command, and which command does what was meant. People
- * who come from another product type the words of that.
+ * Prints a short usage error and suggests the intended command. It recognizes both typos and the
+ * command names of other products.
  */
 final class UsageErrorHandler implements IParameterExceptionHandler {
     /**
-     * @param aliases what people try
-     * @param replacement the command that does it; or a sentence, where no single one does
+     * A suggestion for unknown subcommands of a command group.
+     * @param aliases the unsupported names that trigger this suggestion, separated by spaces
+     * @param replacement the equivalent subcommand, or a full sentence if no single subcommand is
+     * equivalent
      */
     private record Suggestion(String group, String aliases, String replacement) {}
 

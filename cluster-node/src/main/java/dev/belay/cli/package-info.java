@@ -1,4 +1,4 @@
-/** The command-line interface. It is an ordinary API client with no other view of the cluster. */
+/** The command-line interface. It accesses the cluster only through the HTTP API. */
 @NullMarked
 package dev.belay.cli;
 

@@ -7,22 +7,24 @@ import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Reads what is configured for each bridge of a server. */
+/** Reads and validates the per-bridge network settings of a server. */
 public final class BridgeSettings {
     private static final String UPLINKS = "belay.uplinks";
     private static final String GATEWAYS = "belay.gateways";
 
-    /** As the kernel names them. */
+    /** Matches the interface names that the kernel allows. */
     private static final Pattern NIC_NAME = Pattern.compile("(?!\\.{1,2}$)[^/\\s:]{1,15}");
 
     private BridgeSettings() {}
 
-    /** The network card that leads to the clients, by bridge; others are found. */
+    /**
+     * Returns the configured client-facing NICs by bridge name. A bridge need not have an entry.
+     */
     public static Map<String, String> uplinks(Config config) {
         return stringMap(config, UPLINKS);
     }
 
-    /** The gateways that are named, by bridge; those of other bridges are found. */
+    /** Returns the configured gateways by bridge name. A bridge need not have an entry. */
     public static Map<String, String> gateways(Config config) {
         return stringMap(config, GATEWAYS);
     }

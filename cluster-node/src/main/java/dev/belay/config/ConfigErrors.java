@@ -9,17 +9,19 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is wrong in a configuration. All of it is gathered, so that nobody has to start a node once
- * for each mistake.
+ * Collects all errors in a node's configuration, so that an operator does not have to restart the
+ * node to discover each one.
  */
 public final class ConfigErrors {
     private static final int MAX_QUOTED_LENGTH = 80;
 
     /**
-     * @param filePrefix the file with the line, if it is not the configuration itself; else empty
-     * @param line from 1 on; 0: it is about no single line
-     * @param isPermanent whether only an edit of the file helps; otherwise it may be over by itself, as
-     *     when a disk is mounted late
+     * One error and its location.
+     * @param filePrefix the name of the included file followed by a comma, or empty if the error is
+     * in the main file
+     * @param line the line number, starting at 1, or 0 if the error is not on a specific line
+     * @param isPermanent true if the file must be edited to fix the error; false if the error may
+     * clear by itself, for example when a disk is mounted late
      */
     private record ConfigError(String filePrefix, int line, String message, boolean isPermanent) {
         String format() {
@@ -30,9 +32,6 @@ public final class ConfigErrors {
     private final List<ConfigError> errors = new ArrayList<>();
     private final String mainFile;
 
-    /**
-     * @param mainFile the configuration, which may include others
-     */
     ConfigErrors(String mainFile) {
         this.mainFile = mainFile;
     }
@@ -45,22 +44,23 @@ public final class ConfigErrors {
         add(origin, message, true);
     }
 
-    /**
-     * @param key the whole path of the setting that is wrong
-     * @param message follows the key and a colon
-     */
+    /** Adds an error of the form "key: message", where the key is the setting's full path. */
     public void add(Config config, String key, String message) {
         add(config.getValue(key).origin(), key + ": " + message, true);
     }
 
-    /** The setting is right, but what it names cannot be used now. */
+    /**
+     * Adds an error that may clear without a configuration change, such as a missing certificate
+     * file.
+     */
     public void addTransient(Config config, String key, String message) {
         add(config.getValue(key).origin(), key + ": " + message, false);
     }
 
     private void add(ConfigOrigin origin, String message, boolean isPermanent) {
         var originFile = origin.filename();
-        // What is wrong only together with something else may be a default, which has no line here.
+        // When two settings conflict, the reported setting may still have its default value. It
+        // then has no line in the operator's file.
         boolean isDefault = origin.resource() != null;
         errors.add(
                 new ConfigError(
@@ -70,7 +70,7 @@ public final class ConfigErrors {
                         isPermanent));
     }
 
-    /** What HOCON's own reader says: its first sentence without the place, which is told here. */
+    /** Adds a HOCON parser error, without the parser's location prefix and trailing advice. */
     void add(ConfigException e) {
         @Nullable ConfigOrigin origin = e.origin();
         var message =
@@ -92,12 +92,12 @@ public final class ConfigErrors {
         return errors.isEmpty();
     }
 
-    /** Whether a later start may succeed with the same file. */
+    /** Returns whether all errors may clear without a configuration change. */
     boolean areAllTransient() {
         return errors.stream().noneMatch(ConfigError::isPermanent);
     }
 
-    /** Each in a sentence, in the order of the file. */
+    /** Returns the distinct error messages, sorted by file and line. */
     List<String> messages() {
         return errors.stream()
                 .sorted(Comparator.comparing(ConfigError::filePrefix).thenComparing(ConfigError::line))
@@ -106,7 +106,7 @@ public final class ConfigErrors {
                 .toList();
     }
 
-    /** A text from the file, to be quoted in a line of a log. */
+    /** Quotes text from the file, truncated and sanitized so that it fits on one log line. */
     static String quote(String text) {
         var sanitized = text.replaceAll("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]", "?");
         return "'" + (sanitized.length() <= MAX_QUOTED_LENGTH ? sanitized : sanitized.substring(0, MAX_QUOTED_LENGTH) + "…") + "'";

@@ -17,12 +17,11 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * A node's configuration without a mistake.
- *
- * @param config all settings, with their defaults
- * @param nodes those of the cluster, and which of them this is
- * @param savedMembers what this node knows of the journal's list of them; empty: the configuration has
- *     the list
+ * A node's parsed and validated configuration.
+ * @param config all settings, including defaults
+ * @param nodes the cluster's nodes, including the local node
+ * @param savedMembers this node's saved copy of the member list, or empty if the configuration
+ * lists the nodes statically
  */
 public record ConfigFile(
         Config config,
@@ -32,7 +31,7 @@ public record ConfigFile(
         Endpoint endpoint) {
     private static final String DEFAULTS_RESOURCE = "belay-defaults.conf";
 
-    /** The end of a line on old Macs, which HOCON takes for a blank. */
+    /** The line ending of classic Mac OS, which HOCON treats as a space. */
     private static final Pattern LONE_CARRIAGE_RETURN = Pattern.compile("\r(?!\n)");
 
     private static final String STANDALONE_CONFIG =
@@ -42,10 +41,9 @@ public record ConfigFile(
             """;
 
     /**
-     * What is in a file.
-     *
-     * @param isUnmodified whether HOCON's own reader, which finds files that this one includes, would
-     *     see the same
+     * A file's text, with its encoding and line endings normalized.
+     * @param isUnmodified true if normalization changed nothing. The HOCON parser can then read the
+     * file itself, which is required for relative includes.
      */
     private record Content(String text, boolean isUnmodified) {
         static Content of(byte[] bytes) {
@@ -54,14 +52,16 @@ public record ConfigFile(
                 var text = LONE_CARRIAGE_RETURN.matcher(TextDecoder.decode(bytes)).replaceAll("\n");
                 return new Content(text, text.equals(rawText));
             } catch (TextDecoder.UnreadableInputException _) {
-                // In a comment that does no harm, and anywhere else it is found later.
+                // Undecodable bytes are harmless in a comment. Anywhere else, validation reports
+                // them.
                 return new Content(rawText, true);
             }
         }
     }
 
     /**
-     * @throws InvalidConfigException it cannot be read, or has mistakes
+     * Reads and validates a configuration file.
+     * @throws InvalidConfigException if the file is unreadable or invalid
      */
     public static ConfigFile read(Path file) {
         var errors = new ConfigErrors(file.toFile().getPath());
@@ -75,14 +75,18 @@ public record ConfigFile(
         }
     }
 
-    /** The defaults, of a server that is alone: for who looks at a machine without a file. */
+    /**
+     * Returns the default settings of a standalone server. They are used to inspect a machine that
+     * has no configuration file yet.
+     */
     public static ConfigFile unconfigured() {
         var standalone = ConfigFactory.parseString(STANDALONE_CONFIG);
         var sourceName = "the environment";
         try {
             return validate(standalone, STANDALONE_CONFIG, sourceName, new ConfigErrors(sourceName));
         } catch (InvalidConfigException _) {
-            // Who looks at a machine sees it all the same. The node itself tells what is wrong.
+            // Invalid environment variables must not prevent the inspection. The node reports them
+            // when it starts.
             var noEnvironment = ConfigResolveOptions.defaults().setUseSystemEnvironment(false);
             return validate(
                     withDefaults(standalone).resolve(noEnvironment), STANDALONE_CONFIG, sourceName, new ConfigErrors(sourceName));
@@ -93,7 +97,7 @@ public record ConfigFile(
         return userConfig.withFallback(ConfigFactory.parseResources(DEFAULTS_RESOURCE));
     }
 
-    /** A time that may also be switched off, which is empty here. */
+    /** Returns a duration setting, or empty if it is set to "off". */
     public Optional<Duration> optionalDuration(String key) {
         return DurationSetting.isOff(config.getString(key))
                 ? Optional.empty()
@@ -135,7 +139,8 @@ public record ConfigFile(
             new SettingConstraints(config, errors).check();
             var nodeListReader = new NodeListReader(config, errors);
             var nodes = nodeListReader.read();
-            // Whoever corrects /etc/hosts need not touch the file.
+            // A name resolution error is transient, because it can be fixed in /etc/hosts without a
+            // configuration change.
             nodes.flatMap(new NameResolutionCheck(NameResolutionCheck::resolveWithTimeout)::validate)
                     .ifPresent(reason -> errors.addTransient(config, "belay.cluster.nodes", reason));
             var agents = FenceAgents.readAgent(config, nodes, nodeListReader.savedMembers().isEmpty(), errors);
@@ -145,7 +150,8 @@ public record ConfigFile(
                         config, nodes.orElseThrow(), nodeListReader.savedMembers(), agents, endpoint.orElseThrow());
             }
         } catch (ConfigException e) {
-            // A value of the wrong kind, say, is found as a mistake, and then missed by others.
+            // An error that is already recorded, such as a value of the wrong type, can make later
+            // checks throw. Report the exception only if there is no such error.
             if (errors.isEmpty()) {
                 errors.add(e);
             }

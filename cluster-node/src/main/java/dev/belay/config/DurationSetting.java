@@ -9,34 +9,34 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * A length of time. HOCON's reader takes a number without a unit for milliseconds, and so did
- * Belay, so such a number is refused only where nobody can have meant that.
- *
- * @param minUnitlessMillis from how much on a number without a unit may be one of milliseconds
- * @param requiresWholeSeconds whether it then has to be a number of whole seconds: 3600 is an hour to who
- *     writes it
+ * Validates a duration setting. HOCON reads a number without a unit as milliseconds. Earlier Belay
+ * versions accepted such numbers, so they are rejected only if the operator cannot have meant
+ * milliseconds.
+ * @param minUnitlessMillis the smallest positive number that is accepted without a unit
+ * @param requiresWholeSeconds whether a number without a unit must also be a multiple of 1000. This
+ * rejects 3600, which was probably meant as seconds.
  */
 record DurationSetting(long minUnitlessMillis, boolean requiresWholeSeconds) implements SettingType {
     private static final Pattern NUMBER_AND_UNIT =
             Pattern.compile("([0-9]{1,12}(?:\\.[0-9]{1,9})?)\\s*(\\p{L}*)");
     private static final String DUMMY_KEY = "span";
 
-    /** For what takes seconds or longer. */
+    /** Returns a setting type for durations of a second or longer. */
     static DurationSetting ofSeconds() {
         return new DurationSetting(1000, false);
     }
 
-    /** For what takes minutes or hours. */
+    /** Returns a setting type for durations of minutes or hours. */
     static DurationSetting ofHours() {
         return new DurationSetting(1000, true);
     }
 
-    /** For what may be a part of a second. */
+    /** Returns a setting type for durations that may be shorter than a second. */
     static DurationSetting ofMillis(long minUnitlessMillis) {
         return new DurationSetting(minUnitlessMillis, false);
     }
 
-    /** The same for a setting that may also be switched off. */
+    /** Returns a setting type that also accepts "off". */
     SettingType orOff() {
         return text -> isOff(text) ? Optional.empty() : validate(text);
     }

@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import javax.net.ssl.SSLContext;
 
-/** Reads {@code belay.http}, and what is in the files that it names. */
+/** Reads the admin endpoint's settings ({@code belay.http}) and the files that they refer to. */
 final class EndpointSettings {
     private static final String ADDRESS = "belay.http.address";
     private static final String PORT = "belay.http.port";
@@ -27,7 +27,10 @@ final class EndpointSettings {
         this.errors = errors;
     }
 
-    /** Empty: there are mistakes, here or elsewhere, which are gathered. */
+    /**
+     * Returns the endpoint, or empty if {@code errors} contains any error, even one from an earlier
+     * check.
+     */
     static Optional<Endpoint> read(Config config, ConfigErrors errors) {
         var reader = new EndpointSettings(config, errors);
         var token = reader.configuredFile(TOKEN_FILE).flatMap(reader::readToken);
@@ -74,14 +77,16 @@ final class EndpointSettings {
         T load() throws IOException;
     }
 
-    /** A file may be there later, and be another one. So these do not keep a node from trying. */
+    /**
+     * Loads a file. Failures count as transient, because the file may be created or replaced later.
+     */
     private <T> Optional<T> read(String setting, FileLoader<T> loader) {
         try {
             return Optional.of(loader.load());
         } catch (IllegalArgumentException e) {
             errors.addTransient(config, setting, String.valueOf(e.getMessage()));
         } catch (IOException e) {
-            // Its message is often only the file's name.
+            // Include the exception's type, because its message is often only the file name.
             errors.addTransient(config, setting, "cannot read the file: " + e);
         }
         return Optional.empty();

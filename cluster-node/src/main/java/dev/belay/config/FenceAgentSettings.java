@@ -6,15 +6,14 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * One server's fence agent, as its operator wrote it down.
- *
- * @param timeout for each call of the program
- * @param options by name, each the text in the file
+ * The configuration of a server's fence agent, the external program that powers the server off.
+ * @param timeout the time limit for each invocation of the program
+ * @param options the agent's options by name, exactly as written in the file
  */
 public record FenceAgentSettings(String program, Duration timeout, Map<String, String> options) {
     /**
-     * Most agents try for 20 s to switch off, after they have logged in, and some wait a while
-     * longer. Nothing waits for an agent.
+     * Most agents log in to the fence device and then wait up to 20 s for the server to power off.
+     * Some wait longer. A generous timeout is harmless, because no other work waits for an agent.
      */
     public static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(60);
 

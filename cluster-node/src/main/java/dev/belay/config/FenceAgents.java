@@ -16,10 +16,10 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Reads {@code belay.fencing.agents}.
- *
- * @param agents by the server that each switches off
- * @param unknownServers names of agents for which there is no server, any more perhaps
+ * The fence agents configured in {@code belay.fencing.agents}. A fence agent is an external program
+ * that powers off a failed server.
+ * @param agents the agents, keyed by the server that they power off
+ * @param unknownServers the configured server names that do not belong to any cluster node
  */
 public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<String> unknownServers) {
     private static final String AGENTS = "belay.fencing.agents";
@@ -34,9 +34,10 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
     }
 
     /**
-     * @param nodes empty: they have mistakes
-     * @param hasStaticNodeList whether the configuration names the nodes. Otherwise they come and go while
-     *     it stays as it is
+     * Reads the agents and collects any errors.
+     * @param nodes the cluster's nodes, or empty if the node list is invalid
+     * @param hasStaticNodeList whether the configuration lists the nodes. Server names are checked
+     * for typos only in that case, because otherwise an unknown server may join later.
      */
     static FenceAgents readAgent(
             Config config, Optional<NodeDirectory> nodes, boolean hasStaticNodeList, ConfigErrors errors) {
@@ -73,7 +74,9 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
         }
     }
 
-    /** The agent of a server that has left the cluster does no harm. */
+    /**
+     * Finds unknown server names. They are not errors, because a server may have left the cluster.
+     */
     private static List<String> findUnknownServers(ConfigObject agents, NodeDirectory nodes) {
         return agents.keySet().stream()
                 .filter(name ->
@@ -82,7 +85,7 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
                 .toList();
     }
 
-    /** An agent whose name is nearly that of a server without an agent is that server's. */
+    /** Rejects an unknown name as a typo if a server with a very similar name has no agent. */
     private static void rejectMisspelledServers(
             Config config,
             ConfigObject agents,
@@ -159,7 +162,7 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
                         case STRING, NUMBER, BOOLEAN -> true;
                         case OBJECT, LIST, NULL -> false;
                     };
-            // Of a number, too, this is the text in the file: 0123 is not 123 to who reads it.
+            // getString preserves a number's original text, so 0123 does not become 123.
             var value = isScalar ? config.getString(optionKey) : "";
             if (!isScalar || value.lines().count() > 1) {
                 errors.add(entry.getValue().origin(), optionKey + ": must be a single-line string");

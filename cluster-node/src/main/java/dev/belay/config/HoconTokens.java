@@ -5,14 +5,13 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * The words and signs of a text in HOCON, as they were typed. HOCON's own reader shows only what it
- * has made of them.
+ * Splits HOCON text into raw tokens. This is needed because the HOCON library exposes only parsed
+ * values.
  */
 final class HoconTokens {
     enum Kind {
         WORD,
         QUOTED_STRING,
-        /** Text with a double quote in front of it and none behind it. */
         UNCLOSED_STRING,
         SYMBOL,
         COMMENT,
@@ -20,8 +19,9 @@ final class HoconTokens {
     }
 
     /**
-     * @param text without its double quotes
-     * @param isAdjacent whether nothing is between it and the token before it
+     * One token.
+     * @param text the token's text, without enclosing double quotes
+     * @param isAdjacent whether the token follows the previous token without whitespace
      */
     record Token(Kind kind, String text, int line, boolean isAdjacent) {
         boolean isSymbol(String symbol) {
@@ -29,7 +29,7 @@ final class HoconTokens {
         }
     }
 
-    /** The groups are numbered as the kinds are; what is in none of them is a blank. */
+    /** Has one capturing group per {@link Kind}, in the same order. Whitespace matches no group. */
     private static final Pattern TOKEN =
             Pattern.compile(
                     """

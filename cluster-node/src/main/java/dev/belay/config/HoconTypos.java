@@ -9,30 +9,31 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * Slips of the pen in a text in HOCON. Some its reader takes for something else without a word: a
- * password ends at its {@code #}. Others it refuses, with words that do not help.
+ * Detects common typos in HOCON text. The HOCON parser silently misreads some of them: for example,
+ * it cuts off an unquoted password at {@code #}. It rejects others with unhelpful messages.
  */
 final class HoconTypos {
-    /** What is no comment's beginning even with a {@code #} right behind it. */
+    /**
+     * These values are complete, so a {@code #} directly after them is assumed to start a comment.
+     */
     private static final Pattern NUMBER_OR_BOOLEAN = Pattern.compile("[0-9]+[a-z]*|true|false|on|off|yes|no");
 
-    /** These mean something to HOCON, or may one day. */
+    /** Characters that HOCON reserves in unquoted strings. */
     private static final Pattern RESERVED_CHARACTER = Pattern.compile("[?!@*&\\\\^`]|\\$(?!\\{)");
 
     private static final Pattern NUMBER = Pattern.compile("[0-9.]+");
 
-    /** How people, other formats and word processors begin a text; and how it then ends. */
+    /** Quotation marks from other formats and word processors, which HOCON does not recognize. */
     private static final String OPENING_QUOTES = "'‘“„«";
 
     private static final String CLOSING_QUOTES = "'’”“»";
 
-    /** Not UTF-8, as Java's reader shows it. */
+    /** The character that Java substitutes for invalid UTF-8. */
     private static final char REPLACEMENT_CHARACTER = '\uFFFD';
 
     /**
-     * A brace or bracket that is open.
-     *
-     * @param key the setting whose value it begins
+     * A brace or bracket that has not been closed yet.
+     * @param key the setting whose value starts with this bracket
      */
     private record OpenBracket(String symbol, int line, String key) {
         boolean isList() {
@@ -47,19 +48,21 @@ final class HoconTypos {
     private String key = "";
     private boolean isAfterSeparator;
 
-    /** That of the sign which begins the value. */
     private int separatorLine;
 
     private HoconTypos() {}
 
-    /** What HOCON reads as something else than was meant. */
+    /** Reports typos that the HOCON parser accepts but misreads. */
     static void findSilentErrors(String text, ConfigErrors errors) {
         var scanner = new HoconTypos();
         scanner.scan(text);
         errors.addAll(scanner.silentErrors);
     }
 
-    /** Why HOCON cannot read this text, as far as that can be told; it was refused already. */
+    /**
+     * Reports the likely reasons why the HOCON parser rejected the text. There may be none to
+     * report.
+     */
     static void explainParseFailure(String text, ConfigErrors errors) {
         var scanner = new HoconTypos();
         scanner.scan(text);
@@ -81,7 +84,8 @@ final class HoconTypos {
             }
         }
         endEntry();
-        // A comment or a text that was begun by mistake takes the rest of its line, braces too.
+        // An accidental comment or unclosed string swallows the braces on the rest of its line, so
+        // report an unclosed bracket only if there is no other error.
         if (!openBrackets.isEmpty() && syntaxErrors.isEmpty() && silentErrors.isEmpty()) {
             syntaxErrors.add(openBrackets.peek().line(), "unclosed %s".formatted(openBrackets.peek().symbol()));
         }
@@ -125,7 +129,7 @@ final class HoconTypos {
         resetEntry();
     }
 
-    /** An equals sign or a colon: what was before it is a key. */
+    /** Handles an equals sign or a colon, which ends a key. */
     private void onSeparator(Token token) {
         if (!isAfterSeparator) {
             key = joinedWords();
@@ -135,7 +139,8 @@ final class HoconTypos {
             return;
         }
         if (!words.isEmpty() && words.getFirst().line() > separatorLine) {
-            // That is the next setting, which HOCON takes for this one's value.
+            // The current setting has no value, so HOCON reads the key on the next line as its
+            // value.
             syntaxErrors.add(separatorLine, missingValueMessage());
             isAfterSeparator = false;
             onSeparator(token);
@@ -170,7 +175,7 @@ final class HoconTypos {
     private void endEntry() {
         if (isInValue()) {
             if (words.isEmpty()) {
-                // It may stand in the next line.
+                // The value may follow on the next line.
                 return;
             }
             checkValue();
@@ -180,7 +185,9 @@ final class HoconTypos {
         resetEntry();
     }
 
-    /** The rest of the line may be a password, and is not shown. */
+    /**
+     * Builds the message from the first word only, because the rest of the line may be a password.
+     */
     private String missingSeparatorMessage() {
         var firstWord = words.getFirst().text();
         return NUMBER.matcher(firstWord).matches()
@@ -223,17 +230,18 @@ final class HoconTypos {
                 && CLOSING_QUOTES.indexOf(lastWord.charAt(lastWord.length() - 1)) >= 0;
     }
 
-    /** The value itself may be a password, and is not shown. */
+    /** Builds a message that omits the value, because the value may be a password. */
     private String needsQuotesMessage(String reason) {
         return "put the value of '%s' in double quotes: %s".formatted(key, reason);
     }
 
-    /** Whether words that come now are a value. */
     private boolean isInValue() {
         return isAfterSeparator || (!openBrackets.isEmpty() && openBrackets.peek().isList());
     }
 
-    /** Whether it is for a fence agent's program, which gets each value as it is. */
+    /**
+     * Returns whether the current value is a fence agent's option, and thus possibly a password.
+     */
     private boolean isFenceAgentOption() {
         return key.contains("options.")
                 || openBrackets.stream().anyMatch(bracket -> bracket.key().endsWith("options"));

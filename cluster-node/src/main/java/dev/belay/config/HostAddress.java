@@ -5,7 +5,11 @@ import java.net.InetAddress;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** Addresses of machines as people write them: an IP address or a name, and nothing around it. */
+/**
+ * Validates and formats host addresses. A host address is an IP address or a host name, without a
+ * port or netmask. The validation methods return an error message, or empty if the address is
+ * valid.
+ */
 public final class HostAddress {
     private static final Pattern IPV4 =
             Pattern.compile("((25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])(\\.(?!$)|$)){4}");
@@ -28,17 +32,16 @@ public final class HostAddress {
         return parseIp(address).isPresent();
     }
 
-    /** The form in which a port may follow: an IPv6 address needs brackets for that. */
+    /** Encloses an IPv6 address in brackets, so that a port can be appended. */
     public static String withBrackets(String address) {
         return address.contains(":") && !address.startsWith("[") ? "[" + address + "]" : address;
     }
 
-    /** The form in which the address stands alone. */
     public static String withoutBrackets(String address) {
         return address.startsWith("[") ? address.substring(1, address.length() - 1) : address;
     }
 
-    /** The form in which mail servers want to hear who speaks to them. */
+    /** Formats the address as the argument of SMTP's EHLO command. */
     public static String toSmtpGreetingName(String address) {
         return parseIp(withoutBrackets(address))
                 .map(ip ->
@@ -47,12 +50,12 @@ public final class HostAddress {
                 .orElse(address);
     }
 
-    /** Whether an IP address is one by which each machine means itself; a name is not looked up. */
+    /** Returns whether the text is a loopback IP address. Host names are not resolved. */
     static boolean isLoopback(String address) {
         return parseIp(address).filter(InetAddress::isLoopbackAddress).isPresent();
     }
 
-    /** What is wrong with the address of a machine that joins, which others must reach. */
+    /** Validates the address of a joining node, which the other nodes must be able to reach. */
     public static Optional<String> validateJoinAddress(String text) {
         return validateNodeAddress(text)
                 .or(() ->
@@ -63,7 +66,7 @@ public final class HostAddress {
                                 : Optional.empty());
     }
 
-    /** What is wrong with the address of a node on the cluster's network. */
+    /** Validates a node's address on the cluster network. */
     static Optional<String> validateNodeAddress(String text) {
         return validate(text, "set the port for all nodes in belay.cluster.port")
                 .or(() ->
@@ -71,7 +74,8 @@ public final class HostAddress {
                                 .filter(address ->
                                         address.isAnyLocalAddress()
                                                 || address.isMulticastAddress()
-                                                // These need the name of a card, which differs.
+                                                // A link-local address needs a NIC name, which
+                                                // differs between machines.
                                                 || (address instanceof Inet6Address
                                                         && address.isLinkLocalAddress()))
                                 .map(_ ->
@@ -79,14 +83,14 @@ public final class HostAddress {
                                                 .formatted(text)));
     }
 
-    /** What is wrong with the address on which the admin endpoint answers. */
+    /** Validates the address on which the admin endpoint listens. */
     static Optional<String> validateListenAddress(String text) {
         return text.equals("*")
                 ? Optional.of("use 0.0.0.0 to listen on all addresses")
                 : validate(text, "set the port in belay.http.port");
     }
 
-    /** What is wrong with the name of a mail server; there may be none. */
+    /** Validates the mail server's address. An empty string is valid and disables mail. */
     static Optional<String> validateMailServer(String text) {
         return text.isEmpty()
                 ? Optional.empty()

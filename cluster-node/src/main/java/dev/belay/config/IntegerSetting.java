@@ -3,7 +3,7 @@ package dev.belay.config;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** A number without a point: HOCON's reader would cut off what is behind one. */
+/** Validates an integer within a range. HOCON itself would silently truncate a fraction. */
 record IntegerSetting(long min, long max) implements SettingType {
     private static final Pattern INTEGER = Pattern.compile("-?[0-9]{1,18}");
     private static final Pattern WITH_THOUSANDS_SEPARATORS = Pattern.compile("([0-9]{1,3})((?:[.,_' ][0-9]{3})+)");

@@ -2,7 +2,7 @@ package dev.belay.config;
 
 import java.util.List;
 
-/** No node starts with this configuration; the message says all that is wrong in it. */
+/** Thrown when a node's configuration is invalid. The message lists all errors. */
 public final class InvalidConfigException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
@@ -22,12 +22,12 @@ public final class InvalidConfigException extends RuntimeException {
                         .formatted(file, errors.size(), String.join("\n  ", errors));
     }
 
-    /** Each in a sentence, with its line. */
+    /** Returns the error messages, with line numbers where available. */
     public List<String> errors() {
         return errors;
     }
 
-    /** Whether a later start may succeed with the same file. */
+    /** Returns whether all errors may clear without a configuration change. */
     public boolean isTransient() {
         return isTransient;
     }

@@ -12,19 +12,17 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Whether each setting is one that there is, stands where it is read, and has a value to use.
- *
- * @param config the file with all defaults and what the environment says
+ * Checks that every setting is known, is in the right section and has a valid value.
+ * @param config the configuration, resolved with defaults and environment variables
  */
 record KeyCheck(Config config, ConfigErrors errors) {
     private static final String BELAY = "belay";
     private static final String PEKKO = "pekko";
 
     /**
-     * Refuses what stands outside of {@code belay { }}, where nobody reads it. Settings of
-     * libraries belong there, and so may what other settings refer to.
-     *
-     * @param text of the file
+     * Rejects keys outside {@code belay { }}, where they would have no effect. A key is exempt if
+     * it configures a library or is used in a substitution.
+     * @param text the content of the configuration file
      */
     void checkTopLevelKeys(String text) {
         for (var entry : config.root().entrySet()) {
@@ -37,7 +35,11 @@ record KeyCheck(Config config, ConfigErrors errors) {
         }
     }
 
-    /** Java's own properties count among those, and some begin with words of Belay's. */
+    /**
+     * Returns whether a library defines the key. The libraries' reference configuration also
+     * includes system properties such as {@code http.proxyHost}, so the names of Belay's own
+     * setting groups, such as {@code http}, must be excluded.
+     */
     private static boolean isLibraryKey(String key) {
         return !KnownKeys.isGroup(key)
                 && ConfigFactory.defaultReference().root().containsKey(key);
@@ -99,7 +101,10 @@ record KeyCheck(Config config, ConfigErrors errors) {
         };
     }
 
-    /** Names the variable that a value is from, as it stands in no file. */
+    /**
+     * Returns a message suffix that identifies the environment variable from which the value came,
+     * or "" if there is none.
+     */
     private static String environmentHint(ConfigValue value) {
         if (value.origin().lineNumber() > 0) {
             return "";

@@ -10,11 +10,11 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * All settings of {@code belay { }}, without that word in front, and what each may be. They are
- * those of belay-defaults.conf, which says what they mean.
+ * Maps each of Belay's settings to its type. The keys omit the leading "belay.". The settings are
+ * documented in belay-defaults.conf.
  */
 final class KnownKeys {
-    /** These have keys that an operator chooses, or are lists; each is read where it is used. */
+    /** Settings that are lists, or maps with arbitrary keys. Each is validated where it is read. */
     private static final Set<String> STRUCTURED_KEYS =
             Set.of("cluster.nodes", "uplinks", "gateways", "fencing.agents", "kryo.types");
 
@@ -101,7 +101,6 @@ final class KnownKeys {
         }
     }
 
-    /** The settings that have a single value. */
     static Set<String> scalarKeys() {
         return SCALAR_TYPES.keySet();
     }
@@ -114,13 +113,13 @@ final class KnownKeys {
         return STRUCTURED_KEYS.contains(key);
     }
 
-    /** Whether others are below it. */
+    /** Returns whether other settings are nested under the key. */
     static boolean isGroup(String key) {
         return SCALAR_TYPES.keySet().stream().anyMatch(knownKey -> knownKey.startsWith(key + "."))
                 || STRUCTURED_KEYS.stream().anyMatch(knownKey -> knownKey.startsWith(key + "."));
     }
 
-    /** What was meant by a key that there is not; empty: that cannot be guessed. */
+    /** Returns a "Did you mean" suffix for an unknown key, or "" if there is no good match. */
     static String suggestionFor(String unknownKey) {
         var normalizedKey = unknownKey.replaceAll("['\"]", "").replace('_', '-').toLowerCase(Locale.ROOT);
         var knownKeys =

@@ -8,11 +8,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * How alerts go by mail, as {@code belay.alerts.mail} says.
- *
- * @param server the one that takes them
- * @param user empty: the server wants no login
- * @param passwordFile of the user
+ * The settings for sending alerts by mail ({@code belay.alerts.mail}).
+ * @param server the SMTP server
+ * @param user the login name, or empty if the server requires no login
  */
 public record MailAccount(
         String server,
@@ -24,11 +22,11 @@ public record MailAccount(
         List<String> to) {
     private static final String PREFIX = "belay.alerts.mail.";
 
-    /** How what is said to the server is encrypted. */
+    /** The encryption mode of the SMTP connection. */
     public enum Tls {
-        /** After the first words; without it nothing is sent. */
+        /** Upgrades to TLS after the greeting. No mail is sent if the upgrade fails. */
         STARTTLS(587),
-        /** From the first byte. */
+        /** Uses TLS from the start of the connection. */
         ON(465),
         OFF(25);
 
@@ -43,7 +41,7 @@ public record MailAccount(
         to = List.copyOf(to);
     }
 
-    /** Empty: nobody gets mail. */
+    /** Returns the account, or empty if no recipient is configured. */
     public static Optional<MailAccount> of(Config config) {
         if (setting(config, "to").isEmpty()) {
             return Optional.empty();
@@ -72,10 +70,10 @@ public record MailAccount(
         return Stream.of(text.split(",", -1)).map(String::strip).toList();
     }
 
-    /** Settings of which each is right by itself. */
+    /** Checks that the mail settings are consistent with each other. */
     static void check(Config config, ConfigErrors errors) {
         if (!Stream.of("to", "server", "tls").allMatch(key -> isSettingValid(config, key))) {
-            return; // That is said already.
+            return; // KeyCheck has already reported the invalid value.
         }
         requireBothOrNeither(config, errors, "to", "server");
         requireBothOrNeither(config, errors, "user", "password-file");

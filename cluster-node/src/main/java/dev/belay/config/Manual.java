@@ -1,10 +1,13 @@
 package dev.belay.config;
 
-/** Belay's own documents on this machine, for whoever reads a hint here. */
+/** Locates the locally installed documentation, so that messages can refer to it. */
 public final class Manual {
     private Manual() {}
 
-    /** The launcher says where they are; a checkout has them in its folder. */
+    /**
+     * Returns the path of a documentation page. The launcher script sets the base directory. The
+     * default directory is correct when Belay runs from a source checkout.
+     */
     public static String pagePath(String name) {
         return System.getProperty("belay.docs", "docs") + "/" + name;
     }

@@ -5,7 +5,9 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * Memory in MiB, as a number alone. Files of VMs take {@code 16G}, so people write it here, too.
+ * Validates a memory size, which must be a plain number of MiB. Operators may write {@code 16G}
+ * instead, because VM definitions allow that. The error message then suggests the equivalent
+ * number.
  */
 final class MebibytesSetting implements SettingType {
     private static final Pattern WITH_UNIT =

@@ -11,13 +11,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * Whether others reach this node under the name that it has for an address. Debian's installer
- * writes 127.0.1.1 beside a machine's own name in /etc/hosts, so it means itself by it.
- *
- * @param lookup what this machine takes a name for; empty: it does not know, or not in time
+ * Reports an error if this node's host name resolves to a loopback address, which other nodes
+ * cannot reach. The mistake is common, because Debian's installer maps the host name to 127.0.1.1
+ * in /etc/hosts.
+ * @param lookup resolves a name; returns empty if the name is unknown or the lookup times out
  */
 record NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
-    /** Names in /etc/hosts are found at once. For all others a lease does not wait. */
+    /**
+     * Long enough for a lookup in /etc/hosts. A slow DNS lookup must not delay the node's startup.
+     */
     private static final Duration LOOKUP_TIMEOUT = Duration.ofMillis(200);
 
     static Optional<InetAddress> resolveWithTimeout(String name) {

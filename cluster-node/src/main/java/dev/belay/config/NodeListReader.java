@@ -19,12 +19,18 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** Reads {@code belay.cluster.nodes}, which is the same on all nodes, and which of them this is. */
+/**
+ * Reads the cluster's nodes and identifies the local node. The nodes come from the static list
+ * {@code belay.cluster.nodes}, which is the same on all nodes, or from {@link SavedMembers}.
+ */
 record NodeListReader(Config config, ConfigErrors errors) {
     private static final String NODES = "belay.cluster.nodes";
     private static final String LOCAL_NODE_NAME = "belay.node.name";
 
-    /** Each is heard by all others, see monitored-by-nr-of-members in belay-defaults.conf. */
+    /**
+     * Every node must monitor all other nodes, and monitored-by-nr-of-members in
+     * belay-defaults.conf limits how many that can be.
+     */
     private static final int MAX_NODES = 100;
 
     private static final String NAME = "name";
@@ -34,12 +40,12 @@ record NodeListReader(Config config, ConfigErrors errors) {
     private static final String API = "api";
     private static final List<String> ALLOWED_KEYS = List.of(NAME, ADDRESS, ROLE, VOTER, API);
 
-    /** An entry with the line where it begins. */
+    /** A parsed node and its source, which supplies the line number for errors. */
     private record Entry(Node node, ConfigValue source) {}
 
     /**
-     * What this node's data folder has of the journal's list; empty: the configuration has one, or
-     * there is none.
+     * Returns the member list from the data directory. The result is empty if no list has been
+     * saved, or if the configuration has a static list.
      */
     Optional<SavedMembers> savedMembers() {
         var nodesValue = config.getValue(NODES);
@@ -75,7 +81,7 @@ record NodeListReader(Config config, ConfigErrors errors) {
                 new NodeDirectory(saved.self(), SavedMembers.toNodes(saved.nodes(), port())));
     }
 
-    /** Empty: there are mistakes, which are gathered. */
+    /** Returns the nodes, or collects the errors and returns empty. */
     Optional<NodeDirectory> read() {
         var saved = savedMembers();
         if (saved.isPresent()) {
@@ -163,7 +169,10 @@ record NodeListReader(Config config, ConfigErrors errors) {
                 fields.getOrDefault(API, ""));
     }
 
-    /** What is wrong with it is told where it is checked itself. */
+    /**
+     * Returns the cluster port, or 0 if the setting is invalid. {@link KeyCheck} reports that
+     * error.
+     */
     private int port() {
         try {
             return config.getInt("belay.cluster.port");
@@ -259,7 +268,9 @@ record NodeListReader(Config config, ConfigErrors errors) {
         return isValid;
     }
 
-    /** All on one machine, as for a trial, may have addresses that only this machine reaches. */
+    /**
+     * Rejects loopback addresses unless all nodes use them, as in a single-machine test cluster.
+     */
     private boolean checkLoopbackAddresses(List<Entry> entries) {
         var loopbackEntries =
                 entries.stream()

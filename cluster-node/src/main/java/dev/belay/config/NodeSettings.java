@@ -26,7 +26,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** A node's configuration in the words of those who use it. It was checked when it was read. */
+/**
+ * Provides typed access to a node's validated configuration. Methods that take a key expect it
+ * without the leading "belay.".
+ */
 public final class NodeSettings {
     private static final int MIB = 1024 * 1024;
 
@@ -39,13 +42,17 @@ public final class NodeSettings {
     }
 
     /**
-     * @throws InvalidConfigException no node starts with it
+     * Reads and validates a configuration file.
+     * @throws InvalidConfigException if the file is unreadable or invalid
      */
     public static NodeSettings load(Path file) {
         return new NodeSettings(ConfigFile.read(file));
     }
 
-    /** The defaults, of a server that is alone: for who looks at a machine without a file. */
+    /**
+     * Returns the default settings of a standalone server. They are used to inspect a machine that
+     * has no configuration file yet.
+     */
     public static NodeSettings unconfigured() {
         return new NodeSettings(ConfigFile.unconfigured());
     }
@@ -54,7 +61,10 @@ public final class NodeSettings {
         return file.nodes();
     }
 
-    /** What this node knew of the journal's list of nodes; empty: the configuration has it. */
+    /**
+     * Returns this node's saved copy of the member list, or empty if the configuration lists the
+     * nodes statically.
+     */
     public Optional<SavedMembers> savedMembers() {
         return file.savedMembers();
     }
@@ -67,7 +77,7 @@ public final class NodeSettings {
         return Path.of(config.getString("belay.node.data-dir"));
     }
 
-    /** Where the VMs' own disks are: on another disk than the journal, if an operator says so. */
+    /** Returns the directory of the VMs' local disks, which defaults to the data directory. */
     public Path disksDir() {
         var configured = stringValue("node.disks-dir");
         return configured.isEmpty()
@@ -101,15 +111,17 @@ public final class NodeSettings {
                 (com.sun.management.OperatingSystemMXBean)
                         ManagementFactory.getOperatingSystemMXBean();
         long physicalMiB = os.getTotalMemorySize() / MIB;
-        // Without dom0_mem, dom0 starts with all memory and gives it up on demand.
+        // On Xen, the OS reports only the memory of the control domain (dom0). If that is less than
+        // half of the host's memory, assume that dom0_mem limits it, so guests get the remainder.
+        // Otherwise dom0 gives up memory on demand, so guests can use all of it.
         long usableMiB =
                 XenHost.memoryMiB().map(hostMiB -> physicalMiB < hostMiB / 2 ? hostMiB - physicalMiB : hostMiB).orElse(physicalMiB);
         return (int) Math.max(0, usableMiB - 1024);
     }
 
     /**
-     * One for each two processors: a start takes one for its programs, and a guest that boots
-     * another.
+     * Returns how many VMs may start concurrently. The default is half the number of CPUs, because
+     * each start needs one CPU to launch its processes and another to boot the guest.
      */
     public int maxConcurrentStarts() {
         int configured = config.getInt("belay.server.starts-at-once");
@@ -143,12 +155,15 @@ public final class NodeSettings {
                 leaseDuration(), duration("lease.renew-interval"), duration("lease.margin"));
     }
 
-    /** Empty: silence alone does not call a fence agent. */
+    /**
+     * Returns how long a server may be unresponsive before its fence agent is called, or empty if
+     * this timeout is disabled.
+     */
     public Optional<Duration> fenceAfterSilence() {
         return file.optionalDuration("belay.fencing.after-silence");
     }
 
-    /** Whether this node's lease terms shall be the cluster's from now on. */
+    /** Returns whether this node's lease settings should replace those that the cluster uses. */
     public boolean shouldChangeLeaseTerms() {
         return isEnabled("lease.change-terms");
     }
@@ -165,20 +180,24 @@ public final class NodeSettings {
                 duration("membership.absent"));
     }
 
-    /** Servers that vanish within this time of each other have vanished at once. */
+    /**
+     * Returns the window within which server failures count as simultaneous. Fencing is suspended
+     * if most servers fail simultaneously.
+     */
     public Duration simultaneousFailureWindow() {
         return duration("calm.freeze-window");
     }
 
     /**
-     * When one of two that run a VM in lockstep counts as silent. They live by each other's word
-     * for the length of a lease, and must notice that there is none well before that is over.
+     * Returns how long each of the two replicas of a lockstep VM waits for a heartbeat from its
+     * peer. A replica permits its peer to run for only one lease duration at a time, so this
+     * timeout must be much shorter than a lease.
      */
     public Duration lockstepHeartbeatTimeout() {
         return duration("lockstep.silence");
     }
 
-    /** When the storage daemon with a copy of a VM's disks counts as silent. */
+    /** Returns the heartbeat timeout for the storage daemon that mirrors a VM's disks. */
     public Duration mirrorHeartbeatTimeout() {
         return duration("mirror.silence");
     }
@@ -189,12 +208,18 @@ public final class NodeSettings {
                 duration("lockstep.checkpoint-delay-max"));
     }
 
-    /** The network card that leads to the clients, by bridge; others are found. */
+    /**
+     * Returns the configured client-facing NICs by bridge name. For a bridge without an entry, the
+     * node detects the NIC.
+     */
     public Map<String, String> uplinks() {
         return BridgeSettings.uplinks(config);
     }
 
-    /** The gateways that are named, by bridge; those of other bridges are found. */
+    /**
+     * Returns the configured gateways by bridge name. For a bridge without an entry, the node
+     * detects the gateway.
+     */
     public Map<String, String> gateways() {
         return BridgeSettings.gateways(config);
     }
@@ -236,7 +261,10 @@ public final class NodeSettings {
                 .toList();
     }
 
-    /** The setting with which no VM starts where there is no KVM; empty: it is emulated there. */
+    /**
+     * Returns the setting that prevents VMs from starting without KVM, or empty if they can fall
+     * back to emulation.
+     */
     public Optional<String> settingThatRequiresKvm() {
         if (List.of(stringValue("qemu.accel").split(":", -1)).equals(List.of("kvm"))) {
             return Optional.of("belay.qemu.accel = kvm");
@@ -250,7 +278,7 @@ public final class NodeSettings {
         return file.fenceAgents();
     }
 
-    /** How alerts go by mail; empty: they do not. */
+    /** Returns the account for sending alerts, or empty if mail is not configured. */
     public Optional<MailAccount> mail() {
         return MailAccount.of(config);
     }
@@ -259,7 +287,10 @@ public final class NodeSettings {
         return file.endpoint();
     }
 
-    /** Where it is kept which QEMUs were seen to run VMs in lockstep; empty: all are trusted to. */
+    /**
+     * Returns the directory that records which QEMU builds passed the lockstep preflight test, or
+     * empty if all builds are trusted without a test.
+     */
     public Optional<Path> preflightCacheDir() {
         if (stringValue("lockstep.preflight").equals("trust")) {
             return Optional.empty();
@@ -269,8 +300,9 @@ public final class NodeSettings {
     }
 
     /**
-     * For Pekko: this node's address and roles on top of the defaults. Pekko's own defaults are
-     * read only here: they are many, and a lease does not wait for them.
+     * Returns the Pekko configuration, including this node's address and roles. Pekko's large
+     * reference configuration is loaded only here, so that it does not delay the first lease
+     * renewal.
      */
     public Config pekkoConfig() {
         var roles =

@@ -1,6 +1,6 @@
 package dev.belay.config;
 
-/** The node cannot start; the message says what is in the way. */
+/** Thrown when the node cannot start. The message explains the cause to the operator. */
 public final class NodeStartupException extends RuntimeException {
     public NodeStartupException(String message) {
         super(message);

@@ -18,12 +18,13 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What a node knows of its cluster's list of nodes when it starts, in its data folder. The list
- * itself is in the journal.
- *
- * @param isFounding whether this node is the first one, and the journal does not have the list yet
- * @param raftId the Raft id with which this node votes now, whatever the list says; empty: none
- * @param revision how often the list had changed
+ * A node's local copy of the cluster's member list. The node needs this copy at startup, before it
+ * can read the authoritative list in the journal (the cluster's Raft log).
+ * @param isFounding whether this node is creating the cluster and has not yet written the list to
+ * the journal
+ * @param raftId this node's current Raft ID, or empty if it is not a voter. It may differ from the
+ * ID in {@code nodes}.
+ * @param revision how often the list had changed when this copy was made
  */
 public record SavedMembers(
         ServerName self, boolean isFounding, String raftId, long revision, List<Member> nodes) {
@@ -33,18 +34,14 @@ public record SavedMembers(
         nodes = List.copyOf(nodes);
     }
 
-    /** What the first node knows before there is a journal. */
+    /** Returns the initial list for the first node of a new cluster. */
     public static SavedMembers forFounder(ServerName name, String address) {
         var raftId = name.value();
         return new SavedMembers(
                 name, true, raftId, 0, List.of(new Member(name, false, address, raftId)));
     }
 
-    /**
-     * Of a node that has just joined.
-     *
-     * @param response what the cluster answered
-     */
+    /** Returns the initial list for a node that has just joined. */
     public static SavedMembers fromJoinResponse(ServerName name, Config response) {
         var nodes = response.getConfigList("nodes").stream().map(SavedMembers::parseMember).toList();
         var raftId =
@@ -59,7 +56,10 @@ public record SavedMembers(
         return Files.exists(dataDir.resolve(FILE_NAME));
     }
 
-    /** Empty: this node is in no cluster, or in one whose list is in the configuration. */
+    /**
+     * Reads the list. Returns empty if the node has not joined a cluster, or if its cluster has a
+     * static node list.
+     */
     public static Optional<SavedMembers> read(Path dataDir) throws IOException {
         var file = dataDir.resolve(FILE_NAME);
         if (!Files.exists(file)) {
@@ -89,7 +89,7 @@ public record SavedMembers(
                 node.getString("vote"));
     }
 
-    /** The vote that a node shall have; empty: none. */
+    /** Returns the Raft ID that the list assigns to a node, or "" if the node is not a voter. */
     public String raftIdOf(ServerName name) {
         return nodes.stream()
                 .filter(node -> node.name().equals(name))
@@ -98,7 +98,7 @@ public record SavedMembers(
                 .orElse("");
     }
 
-    /** Writes it whole or not at all; it is on the disk when this returns. */
+    /** Writes the list atomically and durably. */
     public void write(Path dataDir) throws IOException {
         DurableFile.write(dataDir.resolve(FILE_NAME), toJson());
     }
@@ -123,7 +123,6 @@ public record SavedMembers(
                 .render(ConfigRenderOptions.concise().setFormatted(true));
     }
 
-    /** The nodes as all parts of Belay know them. */
     public static List<Node> toNodes(List<Member> members, int port) {
         return members.stream()
                 .map(member ->

@@ -8,12 +8,14 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
 
-/** Settings of which each may be right by itself, and not together with others. */
+/** Checks that the settings are consistent with each other. */
 record SettingConstraints(Config config, ConfigErrors errors) {
-    /** Within it a storage daemon is asked four times. */
+    /**
+     * A disk mirror is polled four times per timeout, so this keeps the polls at least 10 ms apart.
+     */
     private static final Duration MIN_MIRROR_HEARTBEAT_TIMEOUT = Duration.ofMillis(40);
 
-    /** What nodes make in their data folder. */
+    /** The directories that a node creates in its data directory. */
     private static final Set<String> RESERVED_DIRECTORIES =
             Set.of("journal", "epochs", "proofs", "legs", "ephemeral", "trial", "tunnel");
 
@@ -37,12 +39,11 @@ record SettingConstraints(Config config, ConfigErrors errors) {
                 .forEach(SettingConstraints::runIgnoringInvalidValues);
     }
 
-    /** What has no value that can be compared is wrong by itself, which is said already. */
     private static void runIgnoringInvalidValues(Runnable check) {
         try {
             check.run();
         } catch (ConfigException _) {
-            // See above.
+            // The check read an invalid value, which KeyCheck reports.
         }
     }
 
@@ -84,7 +85,7 @@ record SettingConstraints(Config config, ConfigErrors errors) {
         }
     }
 
-    /** All are on the node's cluster address. */
+    /** Checks that the ports differ, since all are bound to the node's cluster address. */
     private void checkPorts() {
         var keysByPort = new HashMap<Integer, String>();
         for (var key : PORT_KEYS) {
@@ -125,8 +126,9 @@ record SettingConstraints(Config config, ConfigErrors errors) {
     }
 
     /**
-     * Two that run a VM in lockstep live by each other's word for the length of a lease, and must
-     * notice that there is none well before that is over.
+     * Checks the heartbeat timeouts. Each of the two replicas of a lockstep VM permits its peer to
+     * run for only one lease duration at a time. It must therefore detect missing heartbeats long
+     * before that time is up.
      */
     private void checkHeartbeatTimeouts() {
         var leaseDuration = validatedDuration("belay.lease.duration");

@@ -5,16 +5,15 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 
-/** What may be the value of a setting. */
+/** Defines the valid values of a setting. */
 @FunctionalInterface
 interface SettingType {
     int MAX_PORT = 65535;
 
     /**
-     * What is wrong with a value, and what to write instead, in a sentence without its beginning.
-     *
-     * @param text as in the file, without quotes
-     * @return empty: nothing
+     * Validates a value.
+     * @param text the value as written in the file, without quotes
+     * @return an error message to print after the setting's name, or empty if the value is valid
      */
     Optional<String> validate(String text);
 
@@ -26,7 +25,7 @@ interface SettingType {
         return new IntegerSetting(1, MAX_PORT);
     }
 
-    /** Where port 0 means any that is free. */
+    /** Accepts a port number, or 0 to choose the port automatically. */
     static SettingType portOrAuto() {
         return new IntegerSetting(0, MAX_PORT);
     }
@@ -52,7 +51,7 @@ interface SettingType {
                                         + ConfigErrors.quote(text));
     }
 
-    /** Mail addresses, with commas between them. */
+    /** Accepts a comma-separated list of mail addresses. */
     static SettingType mailAddresses() {
         return text ->
                 text.isEmpty()
@@ -75,7 +74,10 @@ interface SettingType {
                                 "must be on or off, not %s".formatted(ConfigErrors.quote(text)));
     }
 
-    /** What QEMU takes in small letters only. */
+    /**
+     * Rejects a known QEMU value that contains uppercase letters, because QEMU is case-sensitive.
+     * The regex defines the known values. All other values are accepted.
+     */
     static SettingType lowerCaseIfMatches(String regex) {
         var knownValues = Pattern.compile(regex, Pattern.CASE_INSENSITIVE);
         return text -> {

@@ -19,9 +19,8 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * The ways of VMs to their clients.
- *
- * @param uplinks as configured, by bridge
+ * Checks the bridges that connect VMs to their clients.
+ * @param uplinks the configured client-facing NIC of each bridge
  */
 record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Check {
     private static final String SUBJECT = "bridge";
@@ -50,7 +49,7 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
         }
     }
 
-    /** The bridges that have a card which may lead to clients. */
+    /** Returns the bridges with at least one NIC through which clients may be reachable. */
     Set<String> clientFacingBridges() {
         var view = readView();
         return view.bridges().stream()
@@ -60,7 +59,8 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
     }
 
     /**
-     * @param forwardingDelay how long a VM that joins this bridge is not heard
+     * Evaluates all bridges except those that Belay created.
+     * @param forwardingDelay returns how long STP blocks a new port on the named bridge
      */
     static List<Finding> evaluate(BridgeView view, Function<String, Duration> forwardingDelay) {
         var bridges =

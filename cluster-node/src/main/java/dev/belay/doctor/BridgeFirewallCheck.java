@@ -8,10 +8,9 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * Whether this machine's firewall drops what VMs and their clients send each other through a
- * bridge. It sees that only where the kernel is told to show it, as Docker does.
- *
- * @param bridges those that lead to clients; asked when rules are looked at
+ * Checks whether the firewall drops traffic between VMs and their clients. The firewall sees
+ * bridged traffic only if bridge netfilter is enabled, for example by Docker.
+ * @param bridges supplies the client-facing bridges; called only if there are rules to evaluate
  */
 record BridgeFirewallCheck(Supplier<Set<String>> bridges) implements Check {
     private static final String SUBJECT = "firewall";
@@ -37,9 +36,7 @@ record BridgeFirewallCheck(Supplier<Set<String>> bridges) implements Check {
                                 "Run as root."));
     }
 
-    /**
-     * @param rules as nft lists them
-     */
+    /** Returns a finding for each nftables table that drops traffic on the bridges. */
     static List<Finding> evaluate(String rules, Set<String> bridges) {
         return ForwardRules.findBlockingTables(rules, bridges).stream().map(BridgeFirewallCheck::droppedTrafficFinding).toList();
     }

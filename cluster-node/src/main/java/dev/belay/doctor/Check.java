@@ -2,15 +2,15 @@ package dev.belay.doctor;
 
 import java.util.List;
 
-/** Something to look at. */
+/** A diagnostic check that {@code belay doctor} runs on the local machine. */
 interface Check {
-    /** What is looked at, in a word or two. */
+    /** Returns a short label for the subject of the check, such as "clock". */
     String subject();
 
-    /** Looks, and tells what was found. It may block, and is interrupted when it takes too long. */
+    /** Runs the check. This method may block, and is interrupted on timeout. */
     List<Finding> run();
 
-    /** What is told when the look did take too long. */
+    /** Returns the finding to report if the check times out. */
     default Finding timeoutFinding() {
         return Finding.unknown(
                 subject(),
@@ -18,7 +18,7 @@ interface Check {
                 "Try again. If the problem persists, check the kernel log: journalctl -k");
     }
 
-    /** Whether the check ends by itself within its own limit, which may exceed the usual one. */
+    /** Returns whether the check enforces its own timeout, which may exceed the default. */
     default boolean hasOwnTimeout() {
         return false;
     }

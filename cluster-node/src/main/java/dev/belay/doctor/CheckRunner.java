@@ -14,23 +14,21 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 
 /**
- * Runs all checks at once, in bounded time.
- *
- * @param progressInterval how often it is told which checks still run
- * @param maxIntervals after how many of these times the examination is over, unless a check with its own
- *     limit is still running
+ * Runs diagnostic checks concurrently, with an overall timeout.
+ * @param progressInterval how often the pending checks are reported
+ * @param maxIntervals the timeout as a number of progress intervals. The runner waits longer if a
+ * pending check enforces its own timeout.
  */
 record CheckRunner(Duration progressInterval, int maxIntervals) {
     private static final Duration SHUTDOWN_TIMEOUT = Duration.ofMillis(500);
 
     /**
-     * Returns what was found, worst first.
-     *
-     * @param progressListener gets the names of the checks that still run
+     * Runs the checks and returns their findings, worst first.
+     * @param progressListener receives the subjects of the pending checks
      */
     List<Finding> run(List<Check> checks, Consumer<List<String>> progressListener)
             throws InterruptedException {
-        // Some wait for the kernel, which would hold up a virtual thread's carrier.
+        // Some checks block in the kernel, which would pin a virtual thread's carrier.
         var executor =
                 Executors.newCachedThreadPool(
                         Thread.ofPlatform().daemon().name("check-", 0).factory());
@@ -43,7 +41,7 @@ record CheckRunner(Duration progressInterval, int maxIntervals) {
             var timedOut = pendingChecks(results);
             var findings = new ArrayList<Finding>();
             results.forEach((check, result) -> {
-                // A check that has ended since then is late all the same.
+                // A check that completed just after the deadline still counts as timed out.
                 if (!timedOut.contains(check)) {
                     findings.addAll(result.join());
                 }
@@ -57,7 +55,7 @@ record CheckRunner(Duration progressInterval, int maxIntervals) {
             return List.copyOf(findings);
         } finally {
             executor.shutdownNow();
-            // The checks need a moment to end the programs that they have started.
+            // Give the interrupted checks time to terminate their child processes.
             executor.awaitTermination(SHUTDOWN_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         }
     }
@@ -93,7 +91,7 @@ record CheckRunner(Duration progressInterval, int maxIntervals) {
         return checks.stream().map(Check::subject).toList();
     }
 
-    /** When most checks take too long, the machine is to blame, and not what they look at. */
+    /** Attributes the timeouts to overload, which is the likely cause if most checks time out. */
     private static Finding machineBusyFinding(List<Check> timedOut) {
         return Finding.unknown(
                 "machine",
@@ -102,7 +100,7 @@ record CheckRunner(Duration progressInterval, int maxIntervals) {
                 "Try again when the load is lower. Use top to find the cause.");
     }
 
-    /** Runs one check. If it fails, that is what it finds, and the others go on. */
+    /** Runs a check and converts an exception into a finding. */
     private static List<Finding> runSafely(Check check) {
         try {
             return check.run();

@@ -4,7 +4,7 @@ import dev.belay.os.Tool;
 import java.time.Duration;
 import java.util.List;
 
-/** Whether somebody sets this machine's clock. */
+/** Checks that this machine's clock is synchronized with NTP. */
 final class ClockSyncCheck implements Check {
     private static final String SUBJECT = "clock";
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(3);
@@ -24,15 +24,16 @@ final class ClockSyncCheck implements Check {
                         outputOf("chronyc", "-n", "tracking")));
     }
 
-    /** What a command prints; empty when it fails. */
+    /** Returns the command's output, or "" if the command fails. */
     private static String outputOf(String... command) {
         var result = Tool.run(COMMAND_TIMEOUT, List.of(command));
         return result.isSuccess() ? result.output().strip() : "";
     }
 
     /**
-     * @param timedatectlOutput yes or no
-     * @param chronyOutput its report; a line of it is {@code Leap status : Normal}
+     * Evaluates the output of timedatectl and chronyc.
+     * @param timedatectlOutput "yes" if the clock is synchronized, or "no"
+     * @param chronyOutput the tracking report, with a line such as {@code Leap status : Normal}
      */
     static Finding evaluate(String timedatectlOutput, String chronyOutput) {
         if (timedatectlOutput.equals("yes")

@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Whether QEMU and the storage daemon can be confined here, and whether the running ones are. */
+/**
+ * Checks that QEMU and the storage daemon can be confined (run unprivileged and sandboxed) on this
+ * machine. It also reports any VMs that currently run unconfined.
+ */
 record ConfinementCheck(QemuSettings settings) implements Check {
     private static final String SUBJECT = "confinement";
 
@@ -32,7 +35,7 @@ record ConfinementCheck(QemuSettings settings) implements Check {
         }
         if (!ProcessPrivileges.current().isRoot()
                 || !Stream.of(settings.watchdog(), settings.qemuBinary()).allMatch(Files::isExecutable)) {
-            // Other checks report both.
+            // Other checks report missing privileges and missing programs.
             return List.of();
         }
         return List.of(evaluate(Confinement.findProblem(settings), unconfinedVms()));

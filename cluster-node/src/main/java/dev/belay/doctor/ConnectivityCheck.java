@@ -16,19 +16,18 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.Collectors;
 
-/** Whether the ports of the other nodes can be reached from here. */
+/** Checks that the ports of the other nodes are reachable from this machine. */
 record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
     private static final int CONNECT_TIMEOUT_MILLIS = 2000;
 
     enum PortStatus {
         OPEN,
-        /** Nobody listens there, or a firewall says so. */
+        /** No process is listening, or a firewall rejected the connection. */
         REFUSED,
-        /** Nothing came back. */
         NO_RESPONSE,
-        /** The node's name has no address. */
+        /** The node's host name cannot be resolved. */
         UNRESOLVED,
-        /** By the node's name this machine means itself. */
+        /** The node's host name resolves to a loopback address on this machine. */
         LOOPBACK
     }
 
@@ -40,7 +39,7 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
     @Override
     public List<Finding> run() {
         var probesByNode = new LinkedHashMap<Node, Map<Integer, Future<PortStatus>>>();
-        // When this closes, all have been looked at.
+        // Closing the executor waits for all probes.
         try (var executor = Executors.newVirtualThreadPerTaskExecutor()) {
             for (var node : otherNodes) {
                 var probes = new LinkedHashMap<Integer, Future<PortStatus>>();
@@ -59,7 +58,6 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
         return findings;
     }
 
-    /** The ports that a node has open while it runs, and the one that is open while its VMs do. */
     static List<Integer> portsToProbe(Node node, Ports ports) {
         var result = new ArrayList<>(List.of(ports.cluster(), ports.liveness()));
         if (node.voter()) {
@@ -96,7 +94,9 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
     }
 
     /**
-     * @param replicaLivenessPort the port that is open only while VMs run there
+     * Evaluates the probes of one node.
+     * @param replicaLivenessPort a port that is open only while the node runs VMs. A refused
+     * connection to this port is not an error.
      */
     static Finding evaluate(Node node, Map<Integer, PortStatus> statuses, int replicaLivenessPort) {
         var subject = "node " + node.name();

@@ -12,24 +12,25 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Room and speed where the node keeps its journal and the VMs' disks. */
+/**
+ * Checks free space and write latency in two directories: the data directory, which contains the
+ * Raft log, and the directory of the VMs' disks.
+ */
 final class DiskCheck implements Check {
     private static final String SUBJECT = "disk";
 
-    /** A node does not start with fewer free bytes. */
+    /** A node refuses to start if its free space is below this limit. */
     private static final long MIN_FREE_BYTES = 16L << 20;
 
     private static final long RECOMMENDED_FREE_BYTES = 1L << 30;
 
-    /** If a write takes this long, elections of the journal's leader may go on and on. */
+    /** At this latency, Raft leader elections may time out repeatedly. */
     private static final Duration CRITICAL_WRITE_LATENCY = Duration.ofMillis(100);
 
     /**
-     * A folder that a node uses.
-     *
-     * @param settingKey the setting that names it
-     * @param freeBytes its free bytes
-     * @param writeLatency how long a small write takes until it is durable; empty: it fails
+     * The measured state of a directory.
+     * @param settingKey the setting that configures the directory
+     * @param writeLatency the duration of a small synchronous write, or empty if the write failed
      */
     record Measurement(String settingKey, Path directory, long freeBytes, Optional<Duration> writeLatency) {}
 
@@ -83,7 +84,10 @@ final class DiskCheck implements Check {
                 : evaluate(measure(settingKey, directory), isRoot);
     }
 
-    /** What is written there meanwhile is hidden once the disk is back. */
+    /**
+     * Reports an unmounted disk. Mounting it later would hide any data written there in the
+     * meantime.
+     */
     static Finding notMountedFinding(Path directory, Path mount) {
         return Finding.bad(
                 SUBJECT + " " + directory,
@@ -105,8 +109,8 @@ final class DiskCheck implements Check {
     }
 
     /**
-     * The nearest folder that is there, as a missing one will be on its parent's disk. It is not
-     * made.
+     * Returns the directory or its nearest existing ancestor. A missing directory would be created
+     * on the same disk as that ancestor.
      */
     private static Path nearestExistingDirectory(Path directory) {
         var candidate = directory;
@@ -125,7 +129,8 @@ final class DiskCheck implements Check {
     private static Optional<Duration> measureWriteLatency(Path directory) {
         try {
             var file = Files.createTempFile(directory, "belay-doctor", null);
-            // On a slow disk the program ends before the write does.
+            // On a slow disk, the JVM may exit during the write, so the finally block may never
+            // run.
             file.toFile().deleteOnExit();
             try {
                 return Optional.of(JournalDiskLatency.measureFsync(file));

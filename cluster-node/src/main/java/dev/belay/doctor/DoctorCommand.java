@@ -24,7 +24,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** {@code belay doctor}. */
+/** Implements {@code belay doctor}, which checks the local machine and suggests fixes. */
 @Command(
         name = "doctor",
         description = {
@@ -33,7 +33,7 @@ import picocli.CommandLine.Spec;
             "Exit code: 1 if any check reports 'bad'."
         })
 public final class DoctorCommand implements Callable<Integer> {
-    /** People wait ten seconds in all, and Java takes one of them. */
+    /** Allows the checks 8 s, so that the command finishes within 10 s including JVM startup. */
     private static final CheckRunner RUNNER = new CheckRunner(Duration.ofSeconds(2), 4);
 
     @Spec
@@ -71,7 +71,11 @@ public final class DoctorCommand implements Callable<Integer> {
         return findings.stream().anyMatch(finding -> finding.verdict() == Verdict.BAD) ? 1 : 0;
     }
 
-    /** A finding for programs: its fields stay. */
+    /**
+     * The output format of {@code --json}. Scripts depend on the field names.
+     * @param about the finding's subject
+     * @param fact the finding's description
+     */
     record JsonFinding(String about, String verdict, String fact, @Nullable String remedy) {
         private static JsonFinding of(Finding finding) {
             return new JsonFinding(
@@ -87,7 +91,7 @@ public final class DoctorCommand implements Callable<Integer> {
         var checks = new ArrayList<Check>();
         checks.add(new ConfigCheck(context.configFindings()));
         var localNodeCheck = new LocalNodeCheck(context);
-        // Without a configuration nobody has said where a node would answer.
+        // Without a configuration, the local node's endpoint is unknown.
         Supplier<Optional<JsonNode>> localNodeStatus =
                 () -> context.isConfigured() ? localNodeCheck.nodeStatus() : Optional.empty();
         if (context.isServer()) {
@@ -124,7 +128,6 @@ public final class DoctorCommand implements Callable<Integer> {
         return checks;
     }
 
-    /** Adds what is to be seen of the other machines. */
     private static void addRemoteChecks(List<Check> checks, DoctorContext context, BooleanSupplier isLocalNodeRunning) {
         var settings = context.settings();
         var self = settings.self();
@@ -143,7 +146,7 @@ public final class DoctorCommand implements Callable<Integer> {
         checks.add(new FencingCheck(agents, new FenceAgentReport(settings.dataDir()), isLocalNodeRunning));
     }
 
-    /** What was found before all else, which depends on it. */
+    /** Reports the findings that were collected while the configuration was read. */
     private record ConfigCheck(List<Finding> findings) implements Check {
         @Override
         public String subject() {
@@ -156,7 +159,6 @@ public final class DoctorCommand implements Callable<Integer> {
         }
     }
 
-    /** Prints a line for each finding, and its remedy below it. */
     static void print(PrintWriter out, List<Finding> findings) {
         int subjectWidth = findings.stream().mapToInt(finding -> finding.subject().length()).max().orElse(0);
         var lineFormat = "%-7s  %-" + Math.max(1, subjectWidth) + "s  %s";

@@ -13,11 +13,10 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The node that this machine is to be.
- *
- * @param isConfigured whether there is a configuration that a node can use; else these are the
- *     defaults
- * @param configFindings what is said about that configuration
+ * The node settings against which {@code belay doctor} checks this machine.
+ * @param isConfigured whether the settings come from a valid configuration file instead of the
+ * defaults
+ * @param configFindings the results of validating the configuration file
  */
 record DoctorContext(
         NodeSettings settings,
@@ -30,10 +29,11 @@ record DoctorContext(
     private static final String SUBJECT = "configuration";
 
     /**
-     * The node's ports, all on its cluster address but the last.
-     *
-     * @param replicaLiveness is open only while VMs run
-     * @param uplinkFailover is for UDP
+     * The node's ports. All except the HTTP port are bound to its cluster address.
+     * @param journal the port of the Raft log
+     * @param liveness the port that shows other nodes that this node's process is alive
+     * @param replicaLiveness the equivalent for VM processes; open only while VMs run
+     * @param uplinkFailover the UDP port that tunnels VM traffic when a client-facing NIC fails
      */
     record Ports(int cluster, int journal, int liveness, int replicaLiveness, int uplinkFailover, int http) {
         private static Ports of(NodeSettings settings) {
@@ -48,7 +48,8 @@ record DoctorContext(
     }
 
     /**
-     * @param isExplicit whether the user named this file
+     * Reads the configuration. Uses the defaults if the file is missing, unreadable or invalid.
+     * @param isExplicit whether the user specified the file on the command line
      */
     static DoctorContext read(Path file, boolean isExplicit) {
         if (Files.notExists(file)) {
@@ -126,10 +127,7 @@ record DoctorContext(
                 List.copyOf(configFindings));
     }
 
-    /**
-     * Where to ask the node from this machine. If it listens everywhere, that includes the
-     * loopback.
-     */
+    /** Returns the local node's API URI, using loopback if the node listens on all addresses. */
     private static URI localApiUri(String scheme, String address, int port) {
         var host =
                 switch (address) {

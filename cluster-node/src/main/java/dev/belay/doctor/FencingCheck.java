@@ -11,23 +11,21 @@ import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 
 /**
- * Whether the other servers' fence agents work. A node that runs here asks them itself, and tells;
- * otherwise they are asked now. That switches nothing.
+ * Checks the other servers' fence agents. A fence agent is a program that powers off a failed
+ * server. If the local node is running, this check uses the node's latest test results. Otherwise
+ * it queries the agents, without changing any power state.
  */
 final class FencingCheck implements Check {
     private static final String SUBJECT = "fencing";
 
-    /** The whole examination takes little longer. */
+    /** Slightly less than the overall timeout of {@code belay doctor}. */
     private static final Duration TOTAL_TIMEOUT = Duration.ofSeconds(6);
 
     private final Map<String, FenceAgentSettings> agents;
     private final FenceAgentReport savedTestResults;
     private final BooleanSupplier isNodeRunning;
 
-    /**
-     * @param agents by the server that each switches off
-     * @param isNodeRunning whether a node runs here
-     */
+    /** Creates a check of the given agents, keyed by the server that they power off. */
     FencingCheck(
             Map<String, FenceAgentSettings> agents,
             FenceAgentReport savedTestResults,
@@ -60,7 +58,7 @@ final class FencingCheck implements Check {
                                         "Try again in a few minutes.")));
     }
 
-    /** The agents are asked one after the other, as many devices take one login at a time. */
+    /** Tests the agents sequentially, because many fence devices allow only one login at a time. */
     private Map<String, String> testAgents() {
         var agentCheck = new FenceAgentCheck();
         var errorsByServer = new TreeMap<String, String>();
@@ -83,9 +81,7 @@ final class FencingCheck implements Check {
         return errorsByServer;
     }
 
-    /**
-     * @param errorsByServer why the agent of a server is of no use; empty: it works
-     */
+    /** Converts test results into findings. An empty error means that the server's agent works. */
     static List<Finding> evaluate(Map<String, String> errorsByServer) {
         var findings = new ArrayList<Finding>();
         var serversWithWorkingAgent = new ArrayList<String>();

@@ -3,21 +3,20 @@ package dev.belay.doctor;
 import java.util.Locale;
 
 /**
- * What was looked at, and what came of it. It may quote files and other programs, so it is kept to
- * one line without control characters.
- *
- * @param subject what was looked at, in a word or two
- * @param description what is so, in a sentence
- * @param remedy how to mend it, in a sentence; empty when there is nothing to mend
+ * A result of a {@link Check}. The strings may contain file content or program output, so each is
+ * reduced to one line without control characters.
+ * @param subject a short label for the subject of the check
+ * @param description a sentence that describes the observed state
+ * @param remedy how to fix the problem, or empty if there is no problem
  */
 record Finding(String subject, Verdict verdict, String description, String remedy) {
-    /** Worst first. */
+    /** The severity of a finding, ordered from worst to best. */
     enum Verdict {
-        /** Something does not work. */
+        /** The subject does not work. */
         BAD,
-        /** Something works, but worse than it could. */
+        /** The subject works, but is degraded. */
         POOR,
-        /** Something could not be looked at, which is not called good. */
+        /** The subject could not be checked. */
         UNKNOWN,
         GOOD;
 

@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** What the machine's parts say of themselves, by the sensors that a node has. */
+/** Checks drives, memory, temperature and resource pressure, using the same sensors as the node. */
 final class HardwareHealthCheck implements Check {
     private static final String SUBJECT = "health";
     private static final Path FILE_SYSTEM_ROOT = Path.of("/");

@@ -3,18 +3,18 @@ package dev.belay.doctor;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** Whether Linux is new enough. */
+/** Checks that the Linux kernel is recent enough. Versions are encoded as major * 100 + minor. */
 final class KernelVersionCheck implements Check {
     private static final String SUBJECT = "kernel";
     private static final Pattern VERSION = Pattern.compile("^(\\d{1,4})\\.(\\d{1,4})");
 
-    /**
-     * QEMU's usual processors need this version with KVM; the gate in front of guests needs only
-     * 4.2.
-     */
+    /** With KVM, QEMU's default CPU models need Linux 4.5. Belay's packet filter needs only 4.2. */
     private static final int MIN_VERSION = 4_05;
 
-    /** From this version on a second copy's memory can be put into huge pages beforehand. */
+    /**
+     * Linux 6.1 can move the memory of a VM's standby replica to huge pages in advance, which
+     * speeds up lockstep failover.
+     */
     private static final int RECOMMENDED_VERSION = 6_01;
 
     @Override

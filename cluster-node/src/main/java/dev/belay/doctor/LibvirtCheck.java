@@ -8,7 +8,10 @@ import dev.belay.replica.HypervisorException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Whether this server's libvirt, if it has one, can run adopted VMs. */
+/**
+ * Checks that libvirt, if installed, can run adopted VMs. An adopted VM is defined and launched by
+ * libvirt, while Belay decides where and when it runs.
+ */
 record LibvirtCheck(String server) implements Check {
     @Override
     public String subject() {

@@ -11,24 +11,25 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** What the node that runs here says through its API. */
+/** Queries the local node's API to check its readiness and the clock skew between nodes. */
 final class LocalNodeCheck implements Check {
     private static final String SUBJECT = "node";
     private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(3);
     private static final int UNAUTHORIZED = 401;
 
     sealed interface QueryResult {
-        /** Nobody listens there. */
+        /** No process is listening on the API port. */
         record NotRunning() implements QueryResult {}
 
-        /** Something listens there, and does not answer as a node. */
+        /** The request failed, or the response is not JSON. */
         record InvalidResponse(String reason) implements QueryResult {}
 
-        /** The node answers only those who have its token, or trust its certificate. */
+        /** The API requires a token or a trusted certificate. */
         record CredentialsRequired() implements QueryResult {}
 
         /**
-         * @param readiness whether the node can do its work, or the problem that says why not
+         * The node responded.
+         * @param readiness the response of the readiness endpoint
          * @param nodes all nodes of the cluster
          */
         record Success(JsonNode readiness, JsonNode nodes) implements QueryResult {}
@@ -46,7 +47,7 @@ final class LocalNodeCheck implements Check {
     }
 
     /**
-     * @param timeout how long the node may take to connect, and to answer
+     * Creates a check. The timeout applies separately to each connection attempt and each response.
      */
     LocalNodeCheck(URI apiUri, String nodeName, Duration timeout) {
         this.apiUri = apiUri;
@@ -64,12 +65,12 @@ final class LocalNodeCheck implements Check {
         return evaluate(cachedQuery());
     }
 
-    /** Whether something answers where this node would, be it only to those who have its token. */
+    /** Returns true unless the connection to the node's API was refused. */
     boolean isRunning() {
         return !(cachedQuery() instanceof QueryResult.NotRunning);
     }
 
-    /** How the cluster sees this node, if it runs and answers. */
+    /** Returns the local node's entry in the API's node list, if the query succeeded. */
     Optional<JsonNode> nodeStatus() {
         return cachedQuery() instanceof QueryResult.Success success
                 ? success.nodes()
@@ -79,7 +80,7 @@ final class LocalNodeCheck implements Check {
                 : Optional.empty();
     }
 
-    /** Asks the node only once, as several checks want to know. */
+    /** Queries the node only once, because several checks use the result. */
     private synchronized QueryResult cachedQuery() {
         var result = cachedResult;
         if (result == null) {

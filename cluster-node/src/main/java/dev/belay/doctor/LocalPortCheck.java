@@ -14,33 +14,31 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * Whether this machine has the node's address, and its ports are free or held by the node itself.
+ * Checks that the node's address belongs to this machine, and that its ports are free or in use by
+ * Belay.
  */
 record LocalPortCheck(DoctorContext context) implements Check {
     private static final String SUBJECT = "ports";
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
     private static final Set<String> WILDCARD_ADDRESSES = Set.of("*", "0.0.0.0", "::");
 
-    /** Columns: protocol, state, two queues, own address, the other one's, who has it. */
+    /**
+     * Matches a line of {@code ss} output: protocol, state, two queue lengths, local address, peer
+     * address and owning processes.
+     */
     private static final Pattern SS_LINE =
             Pattern.compile("(tcp|udp)\\s+\\S+\\s+\\d+\\s+\\d+\\s+(\\S+):(\\d+)\\s+\\S+(.*)");
 
     private static final Pattern VM_RUNTIME_PATH = Pattern.compile("/vm/[a-z0-9-]+/e\\d+/");
     private static final Pattern SS_PROCESS = Pattern.compile("\\(\"(.*?)\",pid=(\\d+),fd=\\d+\\)");
 
-    /**
-     * A port that the node needs.
-     *
-     * @param settingKey the setting that names it
-     */
     record RequiredPort(String protocol, String address, int port, String settingKey) {}
 
     record Owner(String name, long pid, boolean isBelay) {}
 
     /**
-     * A port that is open.
-     *
-     * @param owners the processes that have it; none: they cannot be seen, or it is the kernel
+     * A listening port.
+     * @param owners the owning processes; empty if they are not visible or the kernel owns the port
      */
     record OpenPort(String protocol, String address, int port, List<Owner> owners) {
         private boolean conflictsWith(RequiredPort required) {
@@ -88,7 +86,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
         }
     }
 
-    /** The IP address that a name stands for, or the name itself if it has none. */
+    /** Returns the IP address of a host name, or the name itself if it cannot be resolved. */
     private static String resolve(String address) {
         try {
             return WILDCARD_ADDRESSES.contains(address)
@@ -113,8 +111,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
     }
 
     static List<RequiredPort> requiredPorts(DoctorContext context) {
-        // Without a configuration nobody knows yet which of this machine's addresses the node will
-        // have.
+        // Without a configuration, the node could use any of this machine's addresses.
         var address = context.isConfigured() ? resolve(context.settings().self().address()) : "0.0.0.0";
         var ports = context.ports();
         var required = new ArrayList<RequiredPort>();
@@ -146,22 +143,20 @@ record LocalPortCheck(DoctorContext context) implements Check {
     }
 
     /**
-     * Whether these are a node's arguments, or those of a program of a VM, which has its files in a
-     * folder of the VM's epoch.
+     * Returns whether the command line is that of a Belay node or of a VM process. A VM process has
+     * its runtime directory in at least one argument.
      */
     private static boolean isBelayProcess(List<String> arguments) {
         return arguments.contains("dev.belay.Main")
                 || arguments.stream().anyMatch(argument -> VM_RUNTIME_PATH.matcher(argument).find());
     }
 
-    /** Tells with which arguments a process was started. */
+    /** Looks up the command-line arguments of a process. */
     interface ProcessTable {
         List<String> arguments(long pid);
     }
 
-    /**
-     * @param line of {@code ss -Hltunp}
-     */
+    /** Parses a line of {@code ss -Hltunp}. Returns an empty list if the line does not match. */
     static List<OpenPort> parseLine(String line, ProcessTable processes) {
         var columns = SS_LINE.matcher(line);
         if (!columns.matches()) {
@@ -170,7 +165,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
         var address =
                 columns.group(2)
                         .replaceAll("[\\[\\]]|%.*", "")
-                        // Sockets that take both show IPv4 addresses like this.
+                        // Dual-stack sockets show IPv4 addresses with this prefix.
                         .replaceFirst("^::ffff:", "");
         var owners =
                 SS_PROCESS.matcher(columns.group(4))
@@ -184,7 +179,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
         return List.of(
                 new OpenPort(
                         columns.group(1),
-                        // An IPv6 address has several forms.
+                        // Normalize IPv6 addresses, which have several notations.
                         address.contains(":") ? resolve(address) : address,
                         Integer.parseInt(columns.group(3)),
                         owners));
@@ -198,13 +193,14 @@ record LocalPortCheck(DoctorContext context) implements Check {
                 if (conflict.owners().stream().anyMatch(Owner::isBelay)) {
                     isAnyPortUsedByBelay = true;
                 } else if (!conflict.owners().isEmpty() || !port.protocol().equals("udp")) {
-                    // A tunnel of Belay's own belongs to the kernel, so no process holds it.
+                    // UDP ports without an owning process are skipped. Belay's tunnels use such
+                    // ports, which the kernel owns.
                     findings.add(portInUseFinding(port, conflict.owners(), isRoot));
                 }
             }
         }
         if (!findings.isEmpty()) {
-            // One program may listen there for IPv4 and for IPv6.
+            // The same process may listen on a port for both IPv4 and IPv6.
             return findings.stream().distinct().toList();
         }
         var portList =

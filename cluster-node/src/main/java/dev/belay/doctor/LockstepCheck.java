@@ -8,9 +8,9 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Whether VMs were seen to run in lockstep here. Nothing is tried out for it.
- *
- * @param localNodeStatus how the cluster sees the node that runs here
+ * Reports whether this server has passed the self-test for lockstep (running a VM on two servers
+ * with QEMU COLO). This check only reads an earlier result.
+ * @param localNodeStatus supplies the local node's status from the API, if the node is running
  */
 record LockstepCheck(QemuInstallation installation, Supplier<Optional<JsonNode>> localNodeStatus) implements Check {
     private static final String SUBJECT = "lockstep";
@@ -29,7 +29,7 @@ record LockstepCheck(QemuInstallation installation, Supplier<Optional<JsonNode>>
         try {
             return installation.isLockstepVerified();
         } catch (HypervisorException _) {
-            // There is no QEMU, which another check tells.
+            // QEMU is missing, which another check reports.
             return false;
         }
     }
@@ -43,9 +43,6 @@ record LockstepCheck(QemuInstallation installation, Supplier<Optional<JsonNode>>
                         "Start the node and try again. The self-test runs within a minute.");
     }
 
-    /**
-     * @param node as the API shows it
-     */
     static Finding evaluateNodeStatus(JsonNode node) {
         var selfTestResult = node.path("lockstep");
         if (!selfTestResult.isBoolean()) {

@@ -3,16 +3,11 @@ package dev.belay.doctor;
 import java.lang.management.ManagementFactory;
 import java.util.List;
 
-/**
- * Whether there is memory for VMs.
- *
- * @param vmMemoryMiB in MiB, as configured
- */
+/** Checks that the memory configured for VMs is sufficient and does not exceed physical memory. */
 record MemoryCheck(long vmMemoryMiB) implements Check {
     private static final String SUBJECT = "memory";
     private static final int MIB = 1024 * 1024;
 
-    /** What a small Linux server takes, in MiB. */
     private static final long SMALL_LINUX_GUEST_MIB = 512;
 
     @Override

@@ -15,30 +15,29 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 
 /**
- * Whether packets as large as this machine sends them reach the other nodes. Where a switch between
- * them takes only smaller ones, nodes see each other, and no copy of a disk gets through.
+ * Checks that MTU-sized packets reach the other nodes. If a switch drops such packets, the nodes
+ * appear healthy to each other, but disk replication fails.
  *
- * <p>It sends to a UDP port where nobody listens: that machine's kernel says so, if it got the
- * packet.
- *
- * @param port where nodes listen for TCP, so that UDP is free there
+ * <p>The check sends packets to a closed UDP port. An ICMP "port unreachable" reply proves that a
+ * packet arrived.
+ * @param port the destination port. The nodes use it only for TCP, so it is closed for UDP.
  */
 record MtuCheck(List<Node> otherNodes, int port) implements Check {
     private static final String SUBJECT = "packets";
     private static final int REPLY_TIMEOUT_MILLIS = 400;
     private static final int MAX_ATTEMPTS = 3;
 
-    /** Larger ones have no network, only the loopback. */
+    /** The largest common jumbo frame. Only the loopback interface has a larger MTU. */
     private static final int MAX_PACKET_BYTES = 9216;
 
     private static final int IPV4_UDP_HEADER_BYTES = 28;
     private static final int IPV6_UDP_HEADER_BYTES = 48;
 
     /**
-     * What came back from a node.
-     *
-     * @param smallDelivered whether it answered to small packets, before and after the large ones
-     * @param mtu the size of a large packet
+     * The result of probing a node.
+     * @param smallDelivered whether small packets arrived. If large packets are lost, small packets
+     * are tried again, to rule out that the node became unreachable.
+     * @param mtu the size of the large packets in bytes
      */
     record ProbeResult(boolean smallDelivered, boolean largeDelivered, int mtu) {}
 
@@ -78,7 +77,7 @@ record MtuCheck(List<Node> otherNodes, int port) implements Check {
         }
     }
 
-    /** Several times: its kernel need not say each time that nobody listens. */
+    /** Probes several times, because the remote kernel may rate-limit its ICMP replies. */
     private static boolean isDelivered(DatagramSocket socket, int payloadBytes) throws IOException {
         for (int i = 0; i < MAX_ATTEMPTS; i++) {
             try {
@@ -88,7 +87,7 @@ record MtuCheck(List<Node> otherNodes, int port) implements Check {
             } catch (PortUnreachableException _) {
                 return true;
             } catch (SocketTimeoutException _) {
-                // The packet is lost, or its answer.
+                // The packet or its reply was lost, so try again.
             }
         }
         return false;

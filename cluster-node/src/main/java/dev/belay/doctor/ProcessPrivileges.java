@@ -11,17 +11,16 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * Whether a server's node could do its work with the rights that this process has.
- *
- * @param uid 0 is root
- * @param capabilities those in effect, a bit for each
+ * The privileges of a process, which determine whether it can run VMs.
+ * @param uid the effective user ID
+ * @param capabilities the effective capabilities as a bit mask
  */
 record ProcessPrivileges(long uid, long capabilities) {
     private static final Path STATUS_FILE = Path.of("/proc/self/status");
 
     /**
-     * The capabilities that a server's node needs to make taps and to go before its guests, by the
-     * numbers of their bits in capabilities(7).
+     * A node needs these capabilities to create tap devices and to run at a higher priority than
+     * guests. The keys are bit numbers; see capabilities(7).
      */
     private static final Map<Integer, String> REQUIRED_CAPABILITIES =
             new TreeMap<>(Map.of(12, "CAP_NET_ADMIN", 13, "CAP_NET_RAW", 23, "CAP_SYS_NICE"));
@@ -38,9 +37,7 @@ record ProcessPrivileges(long uid, long capabilities) {
         }
     }
 
-    /**
-     * @param status as in proc_pid_status(5)
-     */
+    /** Parses text in the format of proc_pid_status(5). */
     static ProcessPrivileges parse(String status) {
         var uidMatcher = UID_LINE.matcher(status);
         var capabilitiesMatcher = CAPABILITIES_LINE.matcher(status);

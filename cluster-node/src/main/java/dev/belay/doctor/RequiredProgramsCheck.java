@@ -9,19 +9,25 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * The programs that a server's node runs.
- *
- * @param isQemuPathSet whether somebody, mostly the launcher, has said where QEMU is
- * @param runningQemuVersion the QEMU version of the node that runs here
+ * Checks that all programs required on a server are installed.
+ * @param isQemuPathSet whether QEMU's path is configured. The launcher script normally sets it.
+ * @param runningQemuVersion supplies the local node's QEMU version, or empty if the node is not
+ * running
  */
 record RequiredProgramsCheck(QemuInstallation installation, boolean isQemuPathSet, Supplier<Optional<String>> runningQemuVersion)
         implements Check {
     private static final String SUBJECT = "programs";
 
-    /** The parts that the launcher fetches or builds before it starts a node. */
+    /**
+     * The launcher script downloads or builds these components before it starts a node. "leash" is
+     * the name of Belay's watchdog program.
+     */
     private static final Set<String> FETCHED_BY_LAUNCHER = Set.of("QEMU", "leash");
 
-    /** The parts that cannot be tried out without root's rights. */
+    /**
+     * Only root can check these components. "folder" stands for write access to the node's
+     * directories.
+     */
     private static final Set<String> ROOT_ONLY_COMPONENTS = Set.of("nft", "folder");
 
     @Override
@@ -40,7 +46,7 @@ record RequiredProgramsCheck(QemuInstallation installation, boolean isQemuPathSe
                 isQemuPathSet ? Optional.empty() : runningQemuVersion.get());
     }
 
-    /** If a part lacks several things, only the first is told. */
+    /** Reports the first missing prerequisite of each component. */
     static List<Finding> evaluate(List<MissingPrerequisite> missing, boolean isQemuPathSet, Optional<String> runningQemuVersion) {
         var findings = new ArrayList<Finding>();
         for (var prerequisite : missing) {

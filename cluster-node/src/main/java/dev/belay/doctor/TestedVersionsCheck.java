@@ -12,9 +12,8 @@ import java.util.Optional;
 import java.util.Properties;
 
 /**
- * Warns about a QEMU or Java version that Belay is not tested with.
- *
- * @param installation empty on a witness
+ * Warns if Belay has not been tested with the installed QEMU or Java version.
+ * @param installation the local QEMU, or empty on a witness (a node that runs no VMs)
  */
 record TestedVersionsCheck(Optional<QemuInstallation> installation) implements Check {
     @Override
@@ -31,7 +30,7 @@ record TestedVersionsCheck(Optional<QemuInstallation> installation) implements C
         try {
             return installation.map(QemuInstallation::version);
         } catch (HypervisorException _) {
-            // Programs reports a missing or broken QEMU.
+            // RequiredProgramsCheck reports a missing or broken QEMU.
             return Optional.empty();
         }
     }

@@ -4,7 +4,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Whether VMs can get network cards. */
+/** Checks that {@code /dev/net/tun} exists. VMs need this device for their NICs. */
 final class TunDeviceCheck implements Check {
     private static final String SUBJECT = "tun";
     private static final Path DEVICE = Path.of("/dev/net/tun");

@@ -11,24 +11,17 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Whether the processor runs VMs itself (KVM), or QEMU has to emulate theirs.
- *
- * @param settingThatRequiresKvm the setting without which VMs would be emulated
+ * Checks whether VMs can use hardware virtualization (KVM) instead of emulation.
+ * @param settingThatRequiresKvm the setting, if any, that prevents falling back to emulation
  */
 record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequiresKvm) implements Check {
     private static final String SUBJECT = "virtualisation";
     private static final Path KVM_DEVICE = Path.of("/dev/kvm");
     private static final Path CPU_INFO = Path.of("/proc/cpuinfo");
 
-    /** A processor that a VM sees has this flag. */
+    /** The CPU flag that is set inside a VM. */
     private static final String HYPERVISOR_FLAG = "hypervisor";
 
-    /**
-     * @param canOpenDevice whether /dev/kvm opens
-     * @param deviceExists whether its device exists
-     * @param isRoot whether this process runs as root
-     * @param cpuFlags those of the processor
-     */
     record KvmState(boolean canOpenDevice, boolean deviceExists, boolean isRoot, Set<String> cpuFlags) {}
 
     @Override
@@ -90,7 +83,10 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
                                 remedy));
     }
 
-    /** A VM does not notice how long its host has paused it. */
+    /**
+     * Warns if this machine is itself a VM. Its host can pause it, and it cannot measure such a
+     * pause.
+     */
     static Optional<Finding> warnIfNested(Set<String> cpuFlags) {
         return cpuFlags.contains(HYPERVISOR_FLAG)
                 ? Optional.of(

@@ -5,9 +5,9 @@ import dev.belay.tunnel.WireGuard;
 import java.util.List;
 
 /**
- * Whether this machine's node could speak encrypted to others, and what that would cost.
- *
- * @param program as it is configured
+ * Checks whether this machine can encrypt cluster traffic. Warns if only the slower userspace
+ * implementation of WireGuard is available.
+ * @param program the value of {@code belay.tunnel.program}
  */
 record WireGuardCheck(String program) implements Check {
     private static final String SUBJECT = "encryption";

@@ -18,10 +18,11 @@ import java.util.function.BooleanSupplier;
 import org.apache.pekko.actor.typed.ActorSystem;
 
 /**
- * The running node, as features see it. Handlers get only an {@link ApiContext}.
- *
- * @param isCaughtUp whether this node has read all that had happened when its process started
- * @param hypervisor empty on a witness
+ * The services that a running node provides to features. HTTP handlers get only an {@link
+ * ApiContext}.
+ * @param isCaughtUp whether this node has read all events that were committed before the node
+ * started
+ * @param hypervisor empty on a witness (a node that only votes and runs no VMs)
  */
 public record NodeContext(
         NodeSettings settings,

@@ -9,7 +9,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/** What features add to the cluster status. They register while the node starts. */
+/**
+ * Collects the concerns (problems) and node reports that features contribute to the cluster status.
+ * Features register their sources while the node starts.
+ */
 public final class StatusSources {
     private final List<Supplier<List<Concern>>> concernSources = new CopyOnWriteArrayList<>();
     private volatile Function<ServerName, Optional<NodeReport>> reportLookup = _ -> Optional.empty();

@@ -1,4 +1,4 @@
-/** What all features have in common. Each subpackage is one feature. */
+/** Types shared by all features. Each subpackage is one feature. */
 @NullMarked
 package dev.belay.feature;
 

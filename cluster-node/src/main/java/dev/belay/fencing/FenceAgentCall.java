@@ -10,18 +10,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * One call of a program of the fence-agents kind: options come as {@code key=value} lines on
- * standard input, the action last, and the exit status answers.
- *
- * @param exitStatus empty if it took too long and was killed
- * @param output what it printed: a child that it left behind may hold up their end, so they are
- *     waited for, shortly, only by who wants them
+ * One invocation of a fence agent, the external program that powers off a server. By the
+ * ClusterLabs convention, the agent reads {@code key=value} lines from standard input and reports
+ * the result in its exit status. The last input line specifies the action.
+ * @param exitStatus empty if the agent timed out and was killed
+ * @param output the agent's output. This future may never complete, because a leftover child
+ * process can keep the stream open. Use {@link #awaitOutput}, which has a timeout.
  */
 record FenceAgentCall(String action, OptionalInt exitStatus, CompletableFuture<String> output) {
-    /** Many times the longest metadata of any agent. */
+    /** The longest expected output is an agent's XML metadata, which is far below this limit. */
     private static final int MAX_OUTPUT_BYTES = 1 << 20;
 
-    /** What reports keep of it. */
     private static final int MAX_REPORTED_CHARS = 4096;
 
     String awaitOutput() {
@@ -45,7 +44,8 @@ record FenceAgentCall(String action, OptionalInt exitStatus, CompletableFuture<S
     }
 
     /**
-     * @throws IOException if it cannot be started
+     * Runs the agent and blocks until it exits or times out.
+     * @throws IOException if the agent cannot be started
      */
     static FenceAgentCall run(
             ProcessBuilder processBuilder, Map<String, String> options, String action, Duration timeout)
@@ -62,7 +62,7 @@ record FenceAgentCall(String action, OptionalInt exitStatus, CompletableFuture<S
                     output);
         } finally {
             process.descendants().forEach(ProcessHandle::destroyForcibly);
-            // The process itself would also close its output, and lose what nobody has read yet.
+            // Process.destroyForcibly would also close the stream and lose unread output.
             process.toHandle().destroyForcibly();
         }
     }
@@ -84,7 +84,7 @@ record FenceAgentCall(String action, OptionalInt exitStatus, CompletableFuture<S
         try (var stdin = process.getOutputStream()) {
             stdin.write(lines.toString().getBytes(StandardCharsets.UTF_8));
         } catch (IOException _) {
-            // It has ended without reading all of it, and its exit status says what came of it.
+            // The agent exited without reading all input. Its exit status reports the result.
         }
     }
 }

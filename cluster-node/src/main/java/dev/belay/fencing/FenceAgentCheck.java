@@ -6,15 +6,17 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Asks a fence agent for the {@code status} of its server, to find out before one dies whether it
- * logs in there. That switches nothing. So only programs are asked of which that is known: those
- * that say by themselves that they have this action, and Belay's own.
+ * Tests a fence agent, the external program that powers off a failed server. The test runs the
+ * read-only {@code status} action, so that login problems are detected before the agent is needed.
+ *
+ * <p>A custom script might ignore the action and always cut the power. An agent is therefore tested
+ * only if it is bundled with Belay, or if it is a standard agent that supports {@code status}.
  */
 public final class FenceAgentCheck {
     private static final int EXIT_POWERED_ON = 0;
     private static final int EXIT_POWERED_OFF = 2;
 
-    /** In the folder docker of Belay's package. */
+    /** Belay ships this agent in its {@code docker} directory. */
     private static final String BUNDLED_AGENT = "fence-container";
 
     private final FenceAgentMetadata metadata;
@@ -28,11 +30,10 @@ public final class FenceAgentCheck {
     }
 
     /**
-     * What an agent answered, or would answer if it is not asked.
-     *
-     * @param wasTested whether it was
-     * @param reportsOff whether it says that the server is off
-     * @param error why it would be of no use; empty: it works, as far as that is known
+     * The result of a test.
+     * @param wasTested false if the agent cannot be tested safely
+     * @param reportsOff whether the agent reported the server as powered off
+     * @param error why the agent is unusable, or empty if no problem was found
      */
     public record Result(boolean wasTested, boolean reportsOff, Optional<String> error) {
         private static final Result NOT_TESTED = new Result(false, false, Optional.empty());
@@ -43,7 +44,8 @@ public final class FenceAgentCheck {
     }
 
     /**
-     * @param timeout for each call of the program
+     * Tests the agent. This method blocks. It may run the agent twice, each time with the full
+     * timeout.
      */
     public Result test(FenceAgentSettings agent, Duration timeout) throws InterruptedException {
         var program = agent.program();

@@ -3,20 +3,24 @@ package dev.belay.fencing;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who may call a fence agent now. Many devices take one login at a time, so whoever only looks
- * makes way for an order to switch off.
+ * Lets a power-off command preempt a routine check of the fence agents (the programs that power off
+ * failed servers). The two must not overlap, because many fence devices allow only one login at a
+ * time.
  */
 public final class FenceAgentLock {
-    /** Orders that are under way. Guarded by this. */
+    /** Guarded by this. */
     private int activePowerOffs;
 
-    /** The thread that only looks. Guarded by this. */
+    /** Guarded by this. */
     private @Nullable Thread checkThread;
 
-    /** Whether the present look was interrupted for an order. Guarded by this. */
+    /** Whether a power-off command interrupted the current check. Guarded by this. */
     private boolean preempted;
 
-    /** Whether the caller may look, until it says {@link #endCheck}. It may be interrupted. */
+    /**
+     * Begins a check, or returns false if a power-off is in progress. The calling thread may be
+     * interrupted until it calls {@link #endCheck}.
+     */
     synchronized boolean tryBeginCheck() {
         if (activePowerOffs > 0) {
             return false;
@@ -29,12 +33,14 @@ public final class FenceAgentLock {
     synchronized void endCheck() {
         checkThread = null;
         if (preempted) {
-            // The interruption may have come too late to end the look.
+            // Clear the interrupt, which may have arrived after the check completed.
             var _ = Thread.interrupted();
         }
     }
 
-    /** Whether a look that was interrupted had to make way, also for an order that is over. */
+    /**
+     * Returns whether a power-off interrupted the check, even if that power-off has since finished.
+     */
     synchronized boolean wasPreempted() {
         return preempted;
     }

@@ -15,45 +15,50 @@ import javax.xml.stream.XMLStreamException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What agents say about themselves when they are called with {@code action=metadata}, and why some
- * are not believed: they answer "off" while the server runs.
+ * Fetches and caches the metadata of fence agents, the programs that power off failed servers. The
+ * metadata is used to reject unsafe agents, which can report "off" while the server is still
+ * running.
  */
 public final class FenceAgentMetadata {
     private static final String ROOT_ELEMENT = "<resource-agent";
 
     /**
-     * Its {@code status} reads back the message that its {@code off} has left for the server, and
-     * not whether anybody has read that.
+     * This agent is unsafe. Its {@code off} action only writes a message for the server. Its {@code
+     * status} action reads that message back, and does not check whether the server has powered
+     * off.
      */
     private static final String SBD_AGENT = "fence_sbd";
 
     /**
-     * An agent in its own words.
-     *
-     * @param name that of the standard agent, whatever its file is called
+     * The relevant parts of an agent's metadata.
+     * @param name the agent's standard name, regardless of its file name
      */
     record Descriptor(String name, Set<String> actions) {
         /**
-         * Some cut only a server's storage or a port of its switch. By the standard of fence agents
-         * these, and only these, have no action {@code reboot}.
+         * Returns whether the agent only disconnects storage or a switch port. By convention, such
+         * agents omit the {@code reboot} action, and all other agents have it.
          */
         boolean leavesServersRunning() {
             return !actions.contains("reboot");
         }
     }
 
-    /** By program, empty for one without metadata; those that did not answer are missing. */
+    /**
+     * Keyed by program. The value is empty if the program has no metadata. Timeouts are not cached.
+     */
     private final ConcurrentMap<String, Optional<Descriptor>> cache = new ConcurrentHashMap<>();
 
-    /** Why the program is known already not to be believed; asks nobody. */
+    /**
+     * Returns why the program cannot be trusted, based only on its name and any cached metadata.
+     */
     Optional<String> cachedRejectionReason(String program) {
         return rejectionReason(program, cache.getOrDefault(program, Optional.empty()));
     }
 
     /**
-     * Why the program is not believed. One without metadata is a person's own, and trusted.
-     *
-     * @throws IOException if it cannot be started
+     * Returns why the program cannot be trusted, or empty if it can. A program without metadata is
+     * assumed to be the operator's own script and is trusted.
+     * @throws IOException if the program cannot be started
      */
     Optional<String> rejectionReason(String program, Duration timeout)
             throws IOException, InterruptedException {
@@ -74,13 +79,14 @@ public final class FenceAgentMetadata {
                                 + " has no 'reboot' action, so it only disconnects storage or a network port and leaves the server running. Use an agent that cuts the power");
     }
 
-    /** Asks the program unless it has answered before. */
+    /** Returns the cached metadata, or runs the program to obtain it. */
     Optional<Descriptor> fetch(String program, Duration timeout) throws IOException, InterruptedException {
         var cached = cache.get(program);
         if (cached != null) {
             return cached;
         }
-        // Python warns on standard error, in the middle of the answer.
+        // Most agents are Python scripts, whose warnings on standard error must not mix with the
+        // XML.
         var builder = new ProcessBuilder(program).redirectError(ProcessBuilder.Redirect.DISCARD);
         var call = FenceAgentCall.run(builder, Map.of(), "metadata", timeout);
         if (call.exitStatus().isEmpty()) {
@@ -91,7 +97,7 @@ public final class FenceAgentMetadata {
         return descriptor;
     }
 
-    /** Empty: there is no whole list of actions in it. */
+    /** Parses the XML. Returns empty if it contains no complete list of actions. */
     static Optional<Descriptor> parse(String metadata) {
         int start = metadata.indexOf(ROOT_ELEMENT);
         if (start < 0) {
@@ -111,7 +117,7 @@ public final class FenceAgentMetadata {
                         case "resource-agent" -> name = nullToEmpty(xml.getAttributeValue(null, "name"));
                         case "action" -> actions.add(nullToEmpty(xml.getAttributeValue(null, "name")));
                         default -> {
-                            // Its parameters do not matter here.
+                            // Other elements, such as parameters, are irrelevant.
                         }
                     }
                 } else if (event == XMLStreamConstants.END_ELEMENT

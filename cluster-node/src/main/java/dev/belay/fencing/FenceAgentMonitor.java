@@ -14,17 +14,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks soon after the start, and then each hour, whether this node's fence agents work. Many
- * devices take one login at a time. So agents are asked one after the other, each node has its own
- * turn in the hour, and an order to switch off goes first.
+ * Tests this node's fence agents shortly after startup and then hourly. A fence agent is an
+ * external program that powers off a failed server.
+ *
+ * <p>Many fence devices allow only one login at a time. The agents are therefore tested
+ * sequentially, each node has its own time slot within the hour, and power-off commands take
+ * priority.
  */
 public final class FenceAgentMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(FenceAgentMonitor.class);
 
-    /** Each agent is a Python that starts, and a node that comes back has to join first. */
+    /**
+     * Each test starts a Python interpreter, which should not slow down the node while it joins the
+     * cluster.
+     */
     private static final Duration INITIAL_DELAY = Duration.ofSeconds(10);
 
-    /** Nodes that start together ask one after the other, too. */
+    /**
+     * Multiplied by the node's index, so that nodes do not run their first tests at the same time.
+     */
     private static final Duration STAGGER_DELAY = Duration.ofSeconds(30);
 
     private static final Duration PERIOD = Duration.ofHours(1);
@@ -38,12 +46,13 @@ public final class FenceAgentMonitor implements AutoCloseable {
     private final FenceAgentReport report;
     private final PeriodicTask task;
 
-    /** Why an agent is of no use, by its server; an empty text: it works. */
+    /** The latest error of each server's agent, or "" if the agent works. */
     private final Map<String, String> errorsByServer = new ConcurrentHashMap<>();
 
     /**
-     * @param agentProgram hears which agents are about another machine
-     * @param isResponding whether a server answers this node now
+     * Creates the monitor.
+     * @param agentProgram is notified if an agent is configured for the wrong machine
+     * @param isResponding tests whether a server currently responds to this node
      */
     public FenceAgentMonitor(
             NodeDirectory nodes,
@@ -84,7 +93,10 @@ public final class FenceAgentMonitor implements AutoCloseable {
                         1 + Math.floorMod(offsetMillis - System.currentTimeMillis(), PERIOD.toMillis()));
     }
 
-    /** A node never switches off its own server, and often cannot reach the device for that. */
+    /**
+     * Tests the agents of the other servers. A node never powers off its own server, and often
+     * cannot reach its own fence device.
+     */
     void checkAll() throws InterruptedException {
         for (var agent : agents.entrySet()) {
             if (!agent.getKey().equals(self) && lock.tryBeginCheck()) {
@@ -129,7 +141,7 @@ public final class FenceAgentMonitor implements AutoCloseable {
         }
     }
 
-    /** Why the fence agent of a server would fail, by the last look at it. */
+    /** Returns the error, if any, from the latest test of the server's fence agent. */
     public Optional<String> lastError(ServerName server) {
         return Optional.ofNullable(errorsByServer.get(server.value())).filter(error -> !error.isEmpty());
     }

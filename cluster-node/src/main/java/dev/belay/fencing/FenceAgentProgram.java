@@ -11,26 +11,31 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Runs programs of the standard fence-agents kind. A server counts as off only when {@code off} was
- * ordered and {@code status} then said off (exit 2), as safety.md 15 asks.
+ * Powers off servers by running external programs that follow the ClusterLabs fence agent
+ * convention. A server counts as powered off only if the {@code off} action was run and the {@code
+ * status} action then exited with code 2 (safety.md 15).
  */
 public final class FenceAgentProgram implements FenceAgent {
     private static final int EXIT_POWERED_OFF = 2;
 
     /**
-     * The names of all standard agents begin so, and they know the action {@code metadata}. Another
-     * program might take it for an order, and is asked only about a server that is off.
+     * The name prefix of standard agents, which all support the {@code metadata} action. A custom
+     * script might cut the power for any action, so its metadata is requested only after the server
+     * is off.
      */
     private static final String STANDARD_PREFIX = "fence_";
 
-    /** Metadata is only printed. An own program that does not know the word may hang. */
+    /** Printing metadata is fast, but a custom program that lacks the action may hang. */
     private static final Duration METADATA_TIMEOUT = Duration.ofSeconds(5);
 
     private final Map<ServerName, FenceAgentSettings> agents;
     private final FenceAgentMetadata metadata;
     private final FenceAgentLock lock;
 
-    /** Servers whose agents say "off" of them while they answer: those name another machine. */
+    /**
+     * If an agent reports "off" while its server is responding, the agent controls the wrong
+     * machine.
+     */
     private final Set<ServerName> serversWithMisconfiguredAgent = ConcurrentHashMap.newKeySet();
 
     public FenceAgentProgram(
@@ -82,7 +87,6 @@ public final class FenceAgentProgram implements FenceAgent {
         return result;
     }
 
-    /** Whether the agent of a server is about another machine, as far as that was seen. */
     void setAgentTargetsWrongMachine(ServerName server, boolean targetsWrongMachine) {
         if (targetsWrongMachine) {
             serversWithMisconfiguredAgent.add(server);
@@ -100,12 +104,14 @@ public final class FenceAgentProgram implements FenceAgent {
         try {
             var offCall = call(agent, "off");
             if (offCall.hasExitStatus(EXIT_POWERED_OFF)) {
-                // No agent answers an order so. Shells and Python do, when a program is broken, and
-                // the same answer to the next call would be taken for "off".
+                // A working agent never exits with 2 for "off", but a broken shell or Python script
+                // does. Such a script would also exit with 2 for "status", which would be misread
+                // as "powered off".
                 return new Result(
                         false, "%s rejected the command: %s".formatted(program, offCall.describe()));
             }
-            // Also after a failure: it may have taken longer than the agent waited.
+            // Query the status even if "off" failed. The server may have powered off after the
+            // agent timed out.
             var statusCall = call(agent, "status");
             if (!statusCall.hasExitStatus(EXIT_POWERED_OFF)) {
                 return new Result(

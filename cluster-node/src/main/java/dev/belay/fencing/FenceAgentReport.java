@@ -11,8 +11,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a node has seen of its fence agents, for who looks at the machine: {@code belay doctor} does
- * not ask them as well, as many devices take one login at a time.
+ * Stores the latest test results of a node's fence agents, the programs that power off failed
+ * servers. {@code belay doctor} reads these results instead of running its own tests, because many
+ * fence devices allow only one login at a time.
  */
 public final class FenceAgentReport {
     private static final Logger LOG = LoggerFactory.getLogger(FenceAgentReport.class);
@@ -24,9 +25,7 @@ public final class FenceAgentReport {
         this.file = dataDir.resolve(FILE_NAME);
     }
 
-    /**
-     * @param errorsByServer why an agent is of no use, by its server; empty: it works
-     */
+    /** Saves the test results. An empty error means that the server's agent works. */
     void write(Map<String, String> errorsByServer) {
         var properties = new Properties();
         properties.putAll(errorsByServer);
@@ -37,7 +36,9 @@ public final class FenceAgentReport {
         }
     }
 
-    /** What an earlier process has seen may be so no more. */
+    /**
+     * Deletes the report, so that results from an earlier node process are not taken as current.
+     */
     void delete() {
         try {
             Files.deleteIfExists(file);
@@ -46,7 +47,7 @@ public final class FenceAgentReport {
         }
     }
 
-    /** Empty: the node has not asked them yet. */
+    /** Returns the errors by server, or empty if the node has not tested its agents yet. */
     public Optional<Map<String, String>> read() {
         var properties = new Properties();
         try (var in = Files.newBufferedReader(file)) {

@@ -1,4 +1,4 @@
-/** Runs and monitors fence agents. */
+/** Runs and monitors fence agents, the external programs that power off failed servers. */
 @NullMarked
 package dev.belay.fencing;
 

@@ -9,14 +9,18 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An XML element or a key of a .vmcx file. Children are looked up in any case and in constant time,
- * and whatever is missing reads as empty.
+ * A node in a parsed configuration tree: an XML element, or a key of a Hyper-V .vmcx file. Child
+ * lookup is case-insensitive and takes constant time. A missing node or attribute is treated as
+ * empty.
  */
 final class ConfigNode {
     static final int MAX_NODES = 200_000;
     static final int MAX_DEPTH = 64;
 
-    /** Longer values are cut. None of them is needed, and many references may lead to one. */
+    /**
+     * Longer values are truncated. No relevant setting is that long, and a malicious file could
+     * slow down the import by referring to a huge value many times.
+     */
     static final int MAX_VALUE_LENGTH = 4096;
 
     private String name;
@@ -39,7 +43,6 @@ final class ConfigNode {
         childrenByName = null;
     }
 
-    /** Gives each node below this one the name that the function returns for it. */
     void renameDescendants(Function<ConfigNode, String> nameFunction) {
         for (var child : children) {
             child.name = nameFunction.apply(child);
@@ -86,7 +89,10 @@ final class ConfigNode {
         return !findAll(childName).isEmpty();
     }
 
-    /** Follows the first child of each name, and returns an empty node if one is missing. */
+    /**
+     * Returns the descendant at the path, or an empty node if there is none. If several children
+     * have the same name, the first is used.
+     */
     ConfigNode atPath(String... path) {
         var node = this;
         for (var step : path) {

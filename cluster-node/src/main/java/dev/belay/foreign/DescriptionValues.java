@@ -9,7 +9,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Reads and quotes single values of a description, which may be of any length. */
+/**
+ * Parses and quotes single values from another hypervisor's VM description. The values are
+ * untrusted and may be of any length.
+ */
 final class DescriptionValues {
     static final long MIB = 1024 * 1024;
     static final String REMEDY_EXPORT_AGAIN = "Export or copy the VM again.";
@@ -25,7 +28,10 @@ final class DescriptionValues {
         return text.length() <= maxLength ? text : text.substring(0, maxLength);
     }
 
-    /** Shortens the text first, so that the cost does not depend on its length. */
+    /**
+     * Formats text for a message. The text is truncated first, so that the cost does not depend on
+     * its length.
+     */
     static String toDisplayText(String text, int maxLength) {
         return FieldReader.toDisplayText(truncate(text, maxLength + 1), maxLength);
     }
@@ -44,12 +50,11 @@ final class DescriptionValues {
                         : "");
     }
 
-    /** Returns the start of the text in lowercase, for comparison with keywords. */
+    /** Truncates the text and converts it to lowercase, for comparison with keywords. */
     static String toKeyword(String text) {
         return truncate(text, 300).toLowerCase(Locale.ROOT);
     }
 
-    /** Returns the first text that is not empty, or empty text. */
     static String firstNonEmpty(String... texts) {
         return Stream.of(texts).filter(text -> !text.isEmpty()).findFirst().orElse("");
     }
@@ -72,13 +77,16 @@ final class DescriptionValues {
         };
     }
 
-    /** Reads a switch that decides the guest's hardware, so an unknown value is refused. */
+    /**
+     * Parses a Boolean setting strictly. Unknown values are rejected, because the setting affects
+     * the guest's hardware.
+     */
     static boolean parseFlag(String text, String setting) {
         return isTrue(
                 requireOneOf(toKeyword(text), setting, "true", "false", "yes", "no", "on", "off", "1", "0"));
     }
 
-    /** Returns the text if it is empty or known, and refuses anything else. */
+    /** Returns the text if it is empty or among the allowed values, and throws otherwise. */
     static String requireOneOf(String text, String setting, String... allowed) {
         if (!text.isEmpty() && !List.of(allowed).contains(text)) {
             throw new ImportException(
@@ -100,9 +108,8 @@ final class DescriptionValues {
     }
 
     /**
-     * Returns a positive number times its unit, and refuses anything else.
-     *
-     * @param label names the value in the refusal, such as {@code memory size}
+     * Parses a positive number and multiplies it by the unit.
+     * @param label the name of the value in error messages, such as {@code memory size}
      */
     static long parseAmount(String text, long unit, String label) {
         if (text.isEmpty()) {
@@ -119,7 +126,10 @@ final class DescriptionValues {
                 "The description has an invalid %s: %s.".formatted(label, quote(text)), REMEDY_FIX_DESCRIPTION);
     }
 
-    /** Accepts braces and VMware's spaced bytes. A UUID of zeros means that there is none. */
+    /**
+     * Parses a UUID, accepting braces and VMware's space-separated bytes. An all-zero UUID counts
+     * as absent.
+     */
     static Optional<String> parseUuid(String text) {
         return Optional.of(toKeyword(text).replaceAll("[-{} ]", ""))
                 .filter(hex -> UUID_HEX.matcher(hex).matches() && !hex.equals("0".repeat(32)))

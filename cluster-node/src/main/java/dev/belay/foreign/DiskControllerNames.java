@@ -1,6 +1,6 @@
 package dev.belay.foreign;
 
-/** Gives disk controllers the same names, whichever hypervisor describes them. */
+/** Maps each hypervisor's names for disk controllers to a common set of names. */
 final class DiskControllerNames {
     static final String VIRTIO = "virtio";
     static final String VIRTIO_SCSI = "virtio-scsi";
@@ -12,7 +12,10 @@ final class DiskControllerNames {
 
     private DiskControllerNames() {}
 
-    /** Returns the name for a bus or a controller model, or {@code fallback}. */
+    /**
+     * Returns the common name of a bus or controller model, or the fallback if the model is
+     * unknown.
+     */
     static String normalize(String model, String fallback) {
         var keyword = DescriptionValues.toKeyword(model);
         if (keyword.contains("virtio")) {

@@ -7,11 +7,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A VM as another hypervisor describes it. All text comes from the source and is untrusted.
- *
- * @param startOrder VMs of the same description with a lower number start first
- * @param disks the boot disk first, then in the source's order
- * @param warnings sentences about what is left behind
+ * A VM to be imported, as read from another hypervisor's VM description (an OVF or VMX file, for
+ * example). All text comes from that description and is untrusted.
+ * @param startOrder if the description holds several VMs, those with a lower number start first
+ * @param disks the boot disk, followed by the other disks in their original order
+ * @param warnings messages about devices and settings that are not imported
  */
 public record ForeignVm(
         Optional<String> name,
@@ -34,11 +34,11 @@ public record ForeignVm(
 
     /**
      * A disk of the guest.
-     *
-     * @param id names the disk in {@code --disk ID=PATH}, such as {@code scsi0}; unique in the VM
-     * @param controller the source's controller, such as {@code LSI SAS}
+     * @param id the ID to use in {@code --disk ID=PATH}, such as {@code scsi0}; unique within the
+     * VM
+     * @param controller the original controller model, such as {@code LSI SAS}
      * @param virtio whether the guest already has virtio storage drivers
-     * @param sizeBytes the virtual size, if the description gives it
+     * @param sizeBytes the virtual size, if declared
      */
     public record Disk(
             String id,
@@ -47,15 +47,17 @@ public record ForeignVm(
             boolean virtio,
             Optional<Long> sizeBytes) {}
 
-    /** Where a disk's data is. */
+    /** The location of a disk's data. */
     public sealed interface DiskLocation {}
 
     /**
-     * A file, named exactly as in the description, so it may be an absolute or Windows path.
-     *
-     * @param format a qemu-img format name, if the description gives one
-     * @param length of the file in bytes, if the description gives it
-     * @param minParentCount how many parent disks the description says it has at least
+     * A disk image file.
+     * @param reference the path exactly as in the description, so it may be an absolute or Windows
+     * path
+     * @param format a qemu-img format name, if declared
+     * @param length the file length in bytes, if declared
+     * @param minParentCount the minimum number of parent (backing) images, according to the
+     * description
      */
     public record ImageFile(
             String reference,
@@ -72,21 +74,25 @@ public record ForeignVm(
     /** A Proxmox volume. Its file may have been copied next to the description. */
     public record ProxmoxVolume(String reference) implements DiskLocation {}
 
-    /** A network disk, or a file whose bytes are not the disk. The user has to supply a copy. */
+    /**
+     * A network disk, or a file that cannot be read directly as a disk image. The user has to
+     * supply a copy.
+     */
     public record ExternalDisk(String reference) implements DiskLocation {}
 
-    /** Chunks of 1 MiB in this directory of an XVA, such as {@code Ref:12}. */
+    /**
+     * A disk in a XenServer export (XVA), which is stored as chunks of 1 MiB.
+     * @param directory the archive directory that holds the chunks, such as {@code Ref:12}
+     */
     public record XvaChunks(String directory) implements DiskLocation {}
 
-    /** A disk without data. */
     public record BlankDisk() implements DiskLocation {}
 
     /**
      * A NIC of the guest.
-     *
-     * @param network the source's network, switch or bridge; empty text if it names none
-     * @param model the Belay model for which the guest is most likely to have a driver
-     * @param sourceModel the source's model, such as {@code vmxnet3}
+     * @param network the original network, switch or bridge; an empty string if unspecified
+     * @param model the model to use in Belay, chosen so that the guest most likely has a driver
+     * @param sourceModel the original model, such as {@code vmxnet3}
      */
     public record Nic(
             String network,

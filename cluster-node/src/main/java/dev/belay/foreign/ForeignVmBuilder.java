@@ -16,11 +16,17 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 
-/** Collects what a reader finds, and applies the limits that all formats share. */
+/**
+ * Builds a {@link ForeignVm} from the settings that a format-specific reader finds, and enforces
+ * the limits that all formats share.
+ */
 final class ForeignVmBuilder {
     static final int MAX_VMS = 50;
 
-    /** This limit only bounds the work. {@link VmMapping} applies the real ones. */
+    /**
+     * This limit only bounds the parsing effort. {@link VmMapping} enforces Belay's actual device
+     * limits.
+     */
     private static final int MAX_DEVICES = 256;
 
     private static final int MAX_WARNINGS = 30;
@@ -79,7 +85,7 @@ final class ForeignVmBuilder {
                 "Create a VM with belay vm create, and copy the container's data to it.");
     }
 
-    /** Refuses a logical sector size that is given and is not 512. */
+    /** Rejects a logical sector size other than 512. An unspecified size is accepted. */
     static void checkSectorSize(String diskLabel, String bytes) {
         if (!bytes.isEmpty() && !bytes.equals("512")) {
             throw new ImportException(
@@ -113,7 +119,9 @@ final class ForeignVmBuilder {
         firmware = uefi ? uefiVariant : Firmware.BIOS;
     }
 
-    /** Reads XenServer's settings, which appear in XVAs and in its OVFs. */
+    /**
+     * Sets the firmware from XenServer's settings, which are the same in its XVA and OVF exports.
+     */
     void xenFirmware(String type, String secureBoot) {
         boolean uefi =
                 DescriptionValues.requireOneOf(DescriptionValues.toKeyword(type), "firmware", "bios", "uefi").equals("uefi");
@@ -150,7 +158,10 @@ final class ForeignVmBuilder {
         warnIfInvalid("UUID", text, uuid);
     }
 
-    /** Zeros mean that the source has not assigned a value. */
+    /**
+     * Warns about an invalid UUID or MAC address. An all-zero value is not invalid: it means that
+     * none was assigned.
+     */
     private void warnIfInvalid(String label, String text, Optional<String> parsed) {
         warnIf(
                 parsed.isEmpty() && !DescriptionValues.toKeyword(text).matches("[-0:{} ]*"),
@@ -164,8 +175,8 @@ final class ForeignVmBuilder {
 
     /**
      * Adds a disk, and returns its ID.
-     *
-     * @param bootOrder lower comes first; disks without one follow in the order of the calls
+     * @param bootOrder lower values come first; disks without a boot order follow in insertion
+     * order
      */
     String addDisk(
             String slot,
@@ -197,9 +208,8 @@ final class ForeignVmBuilder {
     }
 
     /**
-     * Adds a NIC, and returns its name in messages.
-     *
-     * @param vlan a VLAN ID, or empty text
+     * Adds a NIC, and returns the name to use for it in messages.
+     * @param vlan a VLAN ID, or an empty string
      */
     String addNic(String network, String mac, String model, String vlan) {
         checkDeviceCount(nics.size(), "NICs");
@@ -222,7 +232,10 @@ final class ForeignVmBuilder {
         return "nic" + nics.size();
     }
 
-    /** A guest with a PCNet NIC is probably too old to have a driver for e1000e. */
+    /**
+     * Chooses the NIC model. PCNet maps to RTL8139, because such a guest is probably too old to
+     * have an e1000e driver.
+     */
     private static NicModel closestNicModel(String sourceModel) {
         if (sourceModel.startsWith("virtio")) {
             return NicModel.VIRTIO;

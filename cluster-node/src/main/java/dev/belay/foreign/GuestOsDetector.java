@@ -4,7 +4,10 @@ import dev.belay.model.GuestOs;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** Recognizes Windows and Linux in the labels that hypervisors give to guests. */
+/**
+ * Detects whether a guest runs Windows or Linux from another hypervisor's OS labels, such as {@code
+ * ubuntu64Guest}.
+ */
 final class GuestOsDetector {
     private static final Pattern WINDOWS =
             Pattern.compile("^win|windows|^longhorn|microsoft\\.com/win");
@@ -15,7 +18,7 @@ final class GuestOsDetector {
 
     private GuestOsDetector() {}
 
-    /** Returns the system of the first label that names one. */
+    /** Returns the operating system of the first recognized label. */
     static Optional<GuestOs> fromLabels(String... labels) {
         for (var label : labels) {
             var keyword = DescriptionValues.toKeyword(label);

@@ -21,7 +21,10 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 
-/** Chooses the hardware of one VM. Belay never changes a guest, so it must need no new drivers. */
+/**
+ * Chooses the virtual hardware for an imported VM. Belay never modifies a guest, so the hardware
+ * has to work with the drivers that the guest already has.
+ */
 final class HardwareMapper {
     private final ForeignVm vm;
     private final VmName name;
@@ -136,7 +139,8 @@ final class HardwareMapper {
         int sataPortsNeeded = 0;
         for (var disk : vm.disks()) {
             var diskName = "disk" + (disks.size() + 1);
-            // Windows has separate drivers for virtio-scsi and for Belay's virtio-blk.
+            // Belay's virtio disks use virtio-blk. A Windows guest that used virtio-scsi may not
+            // have that driver.
             boolean wasVirtioScsi = disk.controller().equals(DiskControllerNames.VIRTIO_SCSI);
             boolean useSata = !disk.virtio() || (wasVirtioScsi && isWindows());
             if (useSata && ++sataPortsNeeded > SpecReader.MAX_SATA_DEVICES) {
@@ -224,7 +228,7 @@ final class HardwareMapper {
                                 .formatted(target.bridge()));
             }
         }
-        // Even with the same model and MAC, a NIC is in a different PCI slot.
+        // The PCI slot of a NIC changes even if its model and MAC address stay the same.
         if (!nics.isEmpty()) {
             warnings.add(
                     "The guest may treat each NIC as a new one. If it has a static IP address, set that again from its console.");

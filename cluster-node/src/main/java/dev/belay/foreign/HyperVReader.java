@@ -10,7 +10,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** Reads a Hyper-V configuration. Each device is a key named after its instance GUID. */
+/**
+ * Converts a Hyper-V configuration to a {@link ForeignVm}. The configuration is a tree in which
+ * each device is stored under the key {@code _GUID_}.
+ */
 final class HyperVReader {
     private static final String BIOS_KEY = "_ac6b8dc1-3257-4a70-b1b2-a9c9215659ad_";
     private static final String IDE_KEY = "_83f8638b-8dca-4152-9eda-2ca8b33039b4_";
@@ -57,7 +60,8 @@ final class HyperVReader {
             if (device.has("MacAddress")) {
                 readNic(device, "synthetic");
             } else if (device.has("ChannelInstanceGuid") || device.has("controller0")) {
-                // An empty SCSI controller has a number too, but a floppy controller does not.
+                // SCSI controllers are numbered consecutively, including those without drives. The
+                // floppy and IDE controllers look similar, but must not be counted.
                 boolean floppy = device.text("controller0", "drive0", "type").equals("VFD");
                 if (!floppy && !toKeyword(device.name()).equals(IDE_KEY)) {
                     readDrives(device, Optional.of(scsiControllerCount++));
@@ -74,7 +78,10 @@ final class HyperVReader {
         return builder.build();
     }
 
-    /** Returns the devices in the order of the manifest, which is the order of their creation. */
+    /**
+     * Returns the devices in order of creation, as listed in the configuration's {@code manifest}
+     * section.
+     */
     private static List<ConfigNode> devices(ConfigNode root) {
         var manifestEntryByDevice = new HashMap<String, String>();
         for (var entry : root.atPath("manifest").children()) {
@@ -88,7 +95,11 @@ final class HyperVReader {
                 .toList();
     }
 
-    /** The IDE device has two controllers, while each SCSI controller is a device of its own. */
+    /**
+     * Reads the drives of a storage device. The IDE device has two controllers, while each SCSI
+     * controller is a separate device.
+     * @param scsiIndex empty for the IDE device
+     */
     private void readDrives(ConfigNode device, Optional<Integer> scsiIndex) {
         for (var controller : numberedChildren(device, "controller")) {
             for (var drive : numberedChildren(controller.node(), "drive")) {

@@ -1,6 +1,9 @@
 package dev.belay.foreign;
 
-/** A source that cannot be imported. The message gives the cause, as a full sentence. */
+/**
+ * Thrown when a VM cannot be imported. The message states the cause as a full sentence, and {@link
+ * #remedy} advises the user how to proceed.
+ */
 public final class ImportException extends RuntimeException {
     private final String remedy;
 

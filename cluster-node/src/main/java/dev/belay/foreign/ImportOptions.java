@@ -5,10 +5,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What the user adds to a description, or overrides in it.
- *
- * @param name the VM's name, or a prefix if the description has several VMs
- * @param networks each is {@code [SOURCE=]BRIDGE[:VLAN]}
+ * User-supplied settings that add to or override the settings of an imported VM.
+ * @param name the VM's name, or a name prefix if several VMs are imported together
+ * @param networks network mappings in the form {@code [SOURCE=]BRIDGE[:VLAN]}
  */
 public record ImportOptions(
         Optional<String> name, Optional<GuestOs> guestOs, List<String> networks) {

@@ -2,7 +2,10 @@ package dev.belay.foreign;
 
 import static dev.belay.foreign.DescriptionValues.quote;
 
-/** The warnings that several formats share. */
+/**
+ * Warnings about devices and settings that are not imported. The readers of all formats use these
+ * texts.
+ */
 final class ImportWarnings {
     static final String SNAPSHOTS =
             "Snapshots are not imported, only the current state of each disk.";
@@ -13,7 +16,6 @@ final class ImportWarnings {
 
     private ImportWarnings() {}
 
-    /** The kind is {@code PCI} or {@code USB}, for example. */
     static String passthrough(String kind, String device) {
         return "The passed-through %s device%s is not imported."
                 .formatted(kind, device.isEmpty() ? "" : " " + quote(device));

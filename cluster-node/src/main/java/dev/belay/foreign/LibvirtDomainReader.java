@@ -12,7 +12,10 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Reads a libvirt domain, as {@code virsh dumpxml} and {@code virt-v2v} write it. */
+/**
+ * Converts a libvirt domain XML document to a {@link ForeignVm}. Such documents are written by
+ * {@code virsh dumpxml} and {@code virt-v2v}.
+ */
 final class LibvirtDomainReader {
     private static final Pattern MEMORY_UNIT = Pattern.compile("([kmgtpe])(|ib|b)");
     private static final List<String> DISK_FORMATS =
@@ -89,7 +92,10 @@ final class LibvirtDomainReader {
         }
     }
 
-    /** For libvirt, {@code KB} is 1000 bytes, while {@code K} and {@code KiB} are 1024. */
+    /**
+     * Returns the size of a unit. In libvirt, {@code KB} is 1000 bytes, while {@code K} and {@code
+     * KiB} are 1024.
+     */
     private static long bytesPerUnit(String text) {
         var keyword = toKeyword(text);
         if (List.of("b", "byte", "bytes").contains(keyword)) {
@@ -103,7 +109,10 @@ final class LibvirtDomainReader {
                 matcher.group(2).equals("b") ? 1000L : 1024L, "kmgtpe".indexOf(matcher.group(1)) + 1);
     }
 
-    /** Hyper-V enlightenments are only ever configured for Windows. */
+    /**
+     * Detects the OS from the libosinfo ID, or else from the {@code hyperv} features, which only
+     * Windows guests use.
+     */
     private static Optional<GuestOs> detectGuestOs(ConfigNode domain) {
         var id = domain.atPath("metadata", "libosinfo", "os").attribute("id");
         return GuestOsDetector.fromLabels(id, domain.atPath("features").has("hyperv") ? "windows" : "");
@@ -116,7 +125,10 @@ final class LibvirtDomainReader {
                 || toKeyword(os.text("loader")).matches(".*(ovmf|edk2).*");
     }
 
-    /** Firmware that supports Secure Boot enforces it only if keys are enrolled. */
+    /**
+     * Returns whether Secure Boot is enforced, which requires enrolled keys as well as firmware
+     * support.
+     */
     private static boolean hasSecureBoot(ConfigNode os) {
         var features = new HashMap<String, Boolean>();
         for (var feature : os.atPath("firmware").findAll("feature")) {
@@ -146,7 +158,8 @@ final class LibvirtDomainReader {
             builder.warnIf(device.equals("cdrom") && !iso.isEmpty(), ImportWarnings.attachedIso(iso));
             return;
         }
-        // The bytes of such a file are not what the guest sees, so the user has to convert it.
+        // If the file is encrypted, or the disk is only a slice of the file, the user has to
+        // convert it to a plain image.
         boolean needsConversion =
                 disk.has("encryption") || source.has("encryption") || source.has("slices");
         var id =
@@ -173,7 +186,7 @@ final class LibvirtDomainReader {
         builder.warnIf(disk.has("shareable"), ImportWarnings.sharedDisk(id));
     }
 
-    /** The XML's depth bounds the calls. */
+    /** The recursion is bounded by {@link ConfigNode#MAX_DEPTH}. */
     private static int countBackingFiles(ConfigNode disk) {
         var parent = disk.atPath("backingStore");
         return parent.has("source") ? 1 + countBackingFiles(parent) : 0;
@@ -187,7 +200,10 @@ final class LibvirtDomainReader {
                 : source.attribute("protocol") + ":" + source.attribute("name");
     }
 
-    /** Like libvirt, this assumes raw: a guest could fake any header in its own raw disk. */
+    /**
+     * Returns the declared format, which defaults to raw. The format is never probed, because a
+     * guest could write any image header to its own raw disk.
+     */
     private static String diskFormat(ConfigNode disk) {
         var type = firstNonEmpty(disk.atPath("driver").attribute("type"), "raw");
         var format = type.equals("vhd") ? "vpc" : type;
@@ -211,7 +227,8 @@ final class LibvirtDomainReader {
         var bus = firstNonEmpty(target.attribute("bus"), impliedBus);
         var index = firstNonEmpty(disk.atPath("address").attribute("controller"), "0");
         var model = bus.equals("scsi") ? scsiModelsByIndex.getOrDefault(index, "") : bus;
-        // The transitional virtio models name no bus.
+        // Models such as "virtio-transitional" do not contain "scsi", so normalize() would mistake
+        // them for virtio-blk.
         return bus.equals("scsi") && model.startsWith("virtio")
                 ? DiskControllerNames.VIRTIO_SCSI
                 : DiskControllerNames.normalize(model, DiskControllerNames.SCSI);

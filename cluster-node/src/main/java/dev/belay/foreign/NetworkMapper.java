@@ -14,9 +14,12 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 
-/** Decides which bridge and VLAN replace each network of the source. */
+/** Decides which bridge and VLAN replace each network of an imported VM. */
 final class NetworkMapper {
-    /** The key is the SOURCE of a {@code --network} flag, if it has one. */
+    /**
+     * The parsed {@code --network [SOURCE=]BRIDGE[:VLAN]} flags. The empty key holds the default
+     * target, from the flag without a SOURCE.
+     */
     private final Map<Optional<String>, Target> targetsBySource = new LinkedHashMap<>();
 
     private final Set<String> bridges;
@@ -55,7 +58,9 @@ final class NetworkMapper {
         return new Target(parts[0], vlan);
     }
 
-    /** Refuses a flag for a network that no VM has, because that is probably a typo. */
+    /**
+     * Throws if a flag's SOURCE is not one of the given networks, because that is probably a typo.
+     */
     void rejectUnknownSources(Collection<String> networks) {
         var unknownSources =
                 targetsBySource.keySet().stream()
@@ -72,7 +77,9 @@ final class NetworkMapper {
         }
     }
 
-    /** The result has a VLAN only if a flag gives one. */
+    /**
+     * Returns the target for a source network. The target has a VLAN only if a flag specifies it.
+     */
     Optional<Target> targetFor(String network) {
         return Optional.ofNullable(targetsBySource.get(Optional.of(network)))
                 .or(() -> Optional.ofNullable(targetsBySource.get(Optional.<String>empty())))

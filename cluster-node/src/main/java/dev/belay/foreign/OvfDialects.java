@@ -3,11 +3,10 @@ package dev.belay.foreign;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Reads what the OVF standard leaves to each exporter: VMware, VirtualBox, oVirt and XenCenter. */
+/** Reads the vendor-specific OVF settings of VMware, VirtualBox, oVirt and XenCenter. */
 final class OvfDialects {
     private OvfDialects() {}
 
-    /** Returns one of VMware's settings. */
     static String vmwareSetting(ConfigNode parent, String key) {
         for (var elementName : List.of("Config", "ExtraConfig")) {
             for (var setting : parent.findAll(elementName)) {
@@ -44,7 +43,7 @@ final class OvfDialects {
             throw ForeignVmBuilder.paravirtualizedGuestError();
         }
         var xenFirmware = xenOption(xenSetting(hardware, "HVM_boot_params"), "firmware");
-        // oVirt's types are i440FX with BIOS, and Q35 with BIOS, UEFI or Secure Boot.
+        // oVirt's BiosType is 0 or 1 for BIOS, 2 for UEFI, and 3 for UEFI with Secure Boot.
         var ovirtBiosType = DescriptionValues.requireOneOf(virtualSystem.text("BiosType"), "BiosType", "0", "1", "2", "3");
         if (!xenFirmware.isEmpty()) {
             builder.xenFirmware(xenFirmware, xenOption(xenSetting(hardware, "platform"), "secureboot"));
@@ -59,13 +58,16 @@ final class OvfDialects {
         }
     }
 
-    /** Returns whether oVirt or XenCenter marks a disk as the one to boot from. */
+    /** Returns whether oVirt or XenCenter marks the disk as the boot disk. */
     static boolean isBootDisk(ConfigNode disk) {
         return Stream.of("boot", "isBootable")
                 .anyMatch(key -> DescriptionValues.parseFlag(disk.attribute(key), key));
     }
 
-    /** Translates oVirt's numbers. The other exporters write names. */
+    /**
+     * Returns the NIC's model name. oVirt writes a number, while the other exporters write the
+     * name.
+     */
     static String nicModel(String subtype) {
         return switch (subtype) {
             case "1" -> "rtl8139";

@@ -15,7 +15,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** Reads the default configuration of each VM in an OVF descriptor. */
+/**
+ * Reads the VMs in an OVF descriptor. If the descriptor offers several deployment configurations,
+ * the default one is used. Resource types and operating system IDs are the numeric codes of the CIM
+ * standard.
+ */
 final class OvfReader {
     private static final List<String> ITEM_ELEMENTS = List.of("Item", "StorageItem", "EthernetPortItem");
     private static final Pattern SPACE = Pattern.compile("\\s");
@@ -23,7 +27,6 @@ final class OvfReader {
     private static final Pattern RESOURCE_REFERENCE =
             Pattern.compile("(?:ovf:)?/{0,2}(disk|file)/(.{1,1024})");
 
-    /** These are the CIM numbers of operating systems. */
     private static final Pattern WINDOWS_OS_IDS = Pattern.compile("58|67|69|7[0-7]|103|105|11[1-6]");
 
     private static final Pattern LINUX_OS_IDS = Pattern.compile("36|79|80|8[2-9]|9\\d|10[016-9]");
@@ -35,7 +38,12 @@ final class OvfReader {
     private final List<ConfigNode> virtualSystems = new ArrayList<>();
     private final String defaultConfiguration;
 
-    /** An item for one configuration may omit the fields that a general item already has. */
+    /**
+     * A hardware item.
+     * @param specific the element that applies to the default configuration
+     * @param general the element that applies to all configurations; it supplies the fields that
+     * {@code specific} omits
+     */
     private record Item(ConfigNode specific, ConfigNode general) {
         String get(String field) {
             return firstNonEmpty(specific.text(field), general.text(field));
@@ -45,7 +53,6 @@ final class OvfReader {
             return firstNonEmpty(OvfDialects.vmwareSetting(specific, key), OvfDialects.vmwareSetting(general, key));
         }
 
-        /** Returns a drive's place on its controller. */
         long positionOnController() {
             var xenDevice = OvfDialects.xenOption(get("Connection"), "device");
             return DescriptionValues.parseNumber(firstNonEmpty(xenDevice, get("AddressOnParent"))).orElse(0L);
@@ -73,7 +80,10 @@ final class OvfReader {
         return ovf.virtualSystems.stream().map(ovf::readVm).toList();
     }
 
-    /** OVF 0.9 writes {@code <Section xsi:type="ovf:DiskSection_Type">}, for example. */
+    /**
+     * Converts an OVF 0.9 element name to OVF 1.0. For example, {@code <Section
+     * xsi:type="ovf:DiskSection_Type">} becomes {@code DiskSection}.
+     */
     private static String normalizeElementName(ConfigNode node) {
         var type = node.attribute("type");
         return List.of("Section", "Content").contains(node.name()) && type.endsWith("_Type")
@@ -81,7 +91,7 @@ final class OvfReader {
                 : node.name();
     }
 
-    /** Finds the VMs and properties. The XML's depth bounds the calls. */
+    /** The recursion is bounded by {@link ConfigNode#MAX_DEPTH}. */
     private void collectVmsAndProperties(ConfigNode parent) {
         parent.findAll("ProductSection").forEach(this::collectProperties);
         for (var item : parent.atPath("StartupSection").findAll("Item")) {
@@ -123,7 +133,8 @@ final class OvfReader {
     private ForeignVm readVm(ConfigNode virtualSystem) {
         var builder = new ForeignVmBuilder();
         var hardware = virtualSystem.atPath("VirtualHardwareSection");
-        // VirtualBox keeps firmware, UUID and MAC addresses only in a section of its own.
+        // VirtualBox stores the firmware, UUID and MAC addresses in its vendor-specific Machine
+        // section.
         var virtualBoxMachine = virtualSystem.atPath("Machine");
         var virtualBoxHardware = virtualBoxMachine.atPath("Hardware");
         builder.name(vmName(virtualSystem));
@@ -208,7 +219,8 @@ final class OvfReader {
                     var nic =
                             builder.addNic(
                                     network,
-                                    // In oVirt, Address is the PCI address.
+                                    // MACAddress takes precedence, because oVirt uses Address for
+                                    // the PCI address.
                                     firstNonEmpty(item.get("MACAddress"), item.get("Address"), mac),
                                     OvfDialects.nicModel(subtype),
                                     "");
@@ -220,7 +232,7 @@ final class OvfReader {
                 case "15", "16" ->
                         findIsoFile(item.get("HostResource"))
                                 .ifPresent(file -> builder.warn(ImportWarnings.attachedIso(file.attribute("href"))));
-                case "14" -> {} // Floppy drives are left behind.
+                case "14" -> {} // Floppy drives are not imported.
                 default -> {
                     if (isDisk(item)) {
                         drivesByController.computeIfAbsent(item.get("Parent"), _ -> new ArrayList<>())
@@ -247,7 +259,10 @@ final class OvfReader {
                 || (type.equals("19") && !hostResource(item).isEmpty());
     }
 
-    /** XenCenter may link an item to its disk only by giving both the same ID. */
+    /**
+     * Returns the item's reference to a disk or file. XenCenter may omit the reference and give the
+     * item the same ID as its disk instead.
+     */
     private String hostResource(Item item) {
         var id = item.get("InstanceID");
         boolean hasDiskWithSameId = item.get("ResourceType").equals("19") && disks.containsKey(id);
@@ -296,7 +311,10 @@ final class OvfReader {
                 : text;
     }
 
-    /** Exporters that write {@code MegaBytes} or {@code MB} mean powers of two. */
+    /**
+     * Returns the size of a unit. Exporters write {@code MegaBytes} or {@code MB} for MiB, and
+     * likewise for other units.
+     */
     private static long bytesPerUnit(String text) {
         var keyword = toKeyword(text).replace(" ", "");
         var power = POWER_UNIT.matcher(keyword);
@@ -329,7 +347,7 @@ final class OvfReader {
     private void readDisk(ForeignVmBuilder builder, Item item, String controller, Optional<Long> bootOrder) {
         var resource = hostResource(item);
         if (resource.isEmpty() && !quantity(item).isEmpty()) {
-            // Without a resource, the item asks for a new disk of this size.
+            // An item without a resource describes a new, empty disk of this size.
             long size =
                     DescriptionValues.parseAmount(quantity(item), bytesPerUnit(item.get("AllocationUnits")), "disk size");
             var slot = "disk" + item.get("InstanceID");
@@ -355,7 +373,7 @@ final class OvfReader {
                         : diskLocation(requireDeclared(files, "file", fileId), disk.attribute("format"));
         var capacity = resolveProperty(disk.attribute("capacity"));
         long unit = bytesPerUnit(disk.attribute("capacityAllocationUnits"));
-        // A file knows its own size, so only an empty disk depends on the capacity.
+        // An image file records its own size, so only an empty disk requires a declared capacity.
         boolean hasSize = fileId.isEmpty() || DescriptionValues.parseNumber(capacity).orElse(0L) > 0;
         var size =
                 hasSize
@@ -400,7 +418,8 @@ final class OvfReader {
         }
         var uri = toKeyword(formatUri);
         var format = List.of("vmdk", "qcow2").stream().filter(uri::contains).findFirst();
-        // oVirt and XenCenter give the space that the disk took at the source instead.
+        // The size attribute is the file length only for VMDK files. For other formats, oVirt and
+        // XenCenter report the space that the disk used before the export.
         var length =
                 DescriptionValues.parseNumber(file.attribute("size"))
                         .filter(size -> size > 0 && uri.contains("vmdk"));

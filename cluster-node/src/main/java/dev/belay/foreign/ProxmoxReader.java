@@ -16,7 +16,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Reads the configuration of a Proxmox VE VM. Snapshots and pending changes follow a {@code [}. */
+/**
+ * Reads the configuration of a Proxmox VE VM. Reading stops at the first {@code [section]}, because
+ * sections hold only snapshots and pending changes.
+ */
 final class ProxmoxReader {
     private static final Pattern TYPICAL_SETTING =
             Pattern.compile(
@@ -24,7 +27,7 @@ final class ProxmoxReader {
                             + "|(ide|sata|scsi|virtio|net|efidisk)\\d{1,3}):[ \\t]*+\\S");
     private static final Pattern KEY = Pattern.compile("([a-z][a-z0-9_.-]{0,60}):");
 
-    /** Proxmox looks for a boot disk in this order. */
+    /** The disk buses are listed in the order in which Proxmox searches them for a boot disk. */
     private static final List<String> DEVICE_KINDS =
             List.of("ide", "scsi", "virtio", "sata", "net", "hostpci", "usb", "serial", "virtiofs");
 
@@ -69,12 +72,13 @@ final class ProxmoxReader {
         return settings.getOrDefault(key, "");
     }
 
-    /** A setting such as {@code local:vm-1-disk-0,size=8G}. One value may omit its key. */
+    /** The comma-separated options of one setting, such as {@code local:vm-1-disk-0,size=8G}. */
     private record Options(Map<String, String> values) {
         String get(String key) {
             return values.getOrDefault(key, "");
         }
 
+        /** Returns the setting's main value, which may be written with or without its key. */
         String mainValue(String key) {
             return firstNonEmpty(get(""), get(key));
         }
@@ -183,7 +187,10 @@ final class ProxmoxReader {
                 Optional.of(bootRank).filter(rank -> rank >= 0));
     }
 
-    /** A device is raw, whatever its guest has written to its first sector. */
+    /**
+     * Returns the declared or implied format. A block device defaults to raw, regardless of any
+     * header that the guest has written to it.
+     */
     private static Optional<String> diskFormat(String path, Options options) {
         var impliedFormat = path.startsWith("/dev/") ? "raw" : DescriptionValues.extension(path);
         String[] supportedFormats = {"raw", "qcow2", "qcow", "qed", "vmdk"};
@@ -210,7 +217,10 @@ final class ProxmoxReader {
         return Optional.of(bytes.longValue()).filter(count -> count > 0);
     }
 
-    /** The model is usually the key of the MAC address, as in {@code virtio=BC:24:11:00:00:01}. */
+    /**
+     * Reads a NIC. The model and the MAC address usually form one option, as in {@code
+     * virtio=BC:24:11:00:00:01}.
+     */
     private void readNic(Options options) {
         var model =
                 options.values().keySet().stream()

@@ -16,7 +16,10 @@ import org.xml.sax.SAXException;
 import org.xml.sax.SAXParseException;
 import org.xml.sax.helpers.DefaultHandler;
 
-/** Parses untrusted XML. Names lose their prefixes, because exporters disagree on namespaces. */
+/**
+ * Parses untrusted XML. Namespace prefixes are removed from all names, because hypervisors use
+ * namespaces inconsistently.
+ */
 final class UntrustedXmlParser {
     private static final String DISALLOW_DOCTYPE_FEATURE = "http://apache.org/xml/features/disallow-doctype-decl";
 
@@ -29,7 +32,7 @@ final class UntrustedXmlParser {
             createParser().parse(new InputSource(new StringReader(text)), treeBuilder);
         } catch (SAXException | IOException e) {
             var reason = String.valueOf(e.getMessage());
-            // The parser's message names the feature in every language.
+            // The parser's message is localized, but always contains the feature's URI.
             if (reason.contains(DISALLOW_DOCTYPE_FEATURE)) {
                 throw new ImportException(
                         "The XML has a DOCTYPE, which is not allowed because its entities can read other files.",
@@ -53,7 +56,9 @@ final class UntrustedXmlParser {
             factory.setFeature(XMLConstants.FEATURE_SECURE_PROCESSING, true);
             factory.setFeature(DISALLOW_DOCTYPE_FEATURE, true);
             var parser = factory.newSAXParser();
-            // These limits also count escapes such as &lt;, the only entities without a DOCTYPE.
+            // The entity size limits also count escapes such as &lt;, so valid files could exceed
+            // them. Disabling the limits is safe, because no entities can be defined without a
+            // DOCTYPE.
             parser.setProperty("jdk.xml.maxGeneralEntitySizeLimit", "0");
             parser.setProperty("jdk.xml.totalEntitySizeLimit", "0");
             parser.setProperty("jdk.xml.elementAttributeLimit", "200");

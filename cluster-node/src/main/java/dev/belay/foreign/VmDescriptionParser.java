@@ -9,7 +9,7 @@ import java.nio.charset.Charset;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** Recognizes the description of a VM by its content, and reads it. */
+/** Parses another hypervisor's VM description. The format is detected from the content. */
 public final class VmDescriptionParser {
     public static final int MAX_BYTES = 4 * 1024 * 1024;
 
@@ -21,9 +21,8 @@ public final class VmDescriptionParser {
     private VmDescriptionParser() {}
 
     /**
-     * Returns at least one VM.
-     *
-     * @throws ImportException if the content is no description, or one that cannot be imported
+     * Returns the described VMs. The list is never empty.
+     * @throws ImportException if the content is not a VM description or cannot be imported
      */
     public static List<ForeignVm> read(byte[] content) {
         if (content.length > MAX_BYTES) {
@@ -40,7 +39,8 @@ public final class VmDescriptionParser {
         if (text.stripLeading().startsWith("<")) {
             return readXml(UntrustedXmlParser.parse(text.stripLeading()));
         }
-        // A disk image or an archive may contain lines that look like settings.
+        // Skip binary files, because a disk image or an archive may contain lines that look like
+        // settings.
         if (text.indexOf('\0') < 0) {
             if (text.lines().skip(MAX_LINES).findAny().isPresent()) {
                 throw unknownFormat(
@@ -89,7 +89,7 @@ public final class VmDescriptionParser {
             return UTF_16BE;
         }
         var declaration = ENCODING_DECLARATION.matcher(prefix);
-        // A declaration of UTF-16 that is readable as ASCII is left over from a conversion.
+        // The declaration was readable as ASCII, so the file is not UTF-16 even if it claims to be.
         if (prefix.startsWith("\u00ef\u00bb\u00bf")
                 || !declaration.find()
                 || DescriptionValues.toKeyword(declaration.group(1)).startsWith("utf")) {

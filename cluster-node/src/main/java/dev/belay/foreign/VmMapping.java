@@ -13,12 +13,12 @@ import java.util.Set;
 import java.util.stream.IntStream;
 
 /**
- * A foreign VM as Belay will run it.
- *
- * @param spec has neither images nor internal disks, and a disk of unknown size has size 0
+ * The result of translating another hypervisor's VM into a Belay specification.
+ * @param spec the specification; it has no image paths yet, and no disks for UEFI variables or TPM
+ * state. A disk of unknown size has size 0.
  * @param sourceDisks the source of each disk in {@code spec}, in the same order
- * @param summary short lines that say what the VM was and becomes
- * @param warnings sentences about what is left behind or may go wrong
+ * @param summary short lines that compare the original hardware with the new hardware
+ * @param warnings messages about possible problems and about settings that are not imported
  */
 public record VmMapping(
         VmSpec spec, List<ForeignVm.Disk> sourceDisks, List<String> summary, List<String> warnings) {
@@ -30,20 +30,19 @@ public record VmMapping(
         warnings = List.copyOf(warnings);
     }
 
-    /** Maps the only VM of a description. See {@link #ofAll}. */
     public static VmMapping of(ForeignVm vm, ImportOptions options, Set<String> bridges) {
         return ofAll(List.of(vm), options, bridges).getFirst();
     }
 
     /**
-     * Maps all VMs of a description, in their order.
-     *
+     * Maps VMs that are imported together. The results are in the same order as the VMs.
      * @param bridges the bridges that exist on the server
-     * @throws ImportException if a VM exceeds a limit, or if flags are wrong or missing
+     * @throws ImportException if a VM exceeds a limit, or if command-line flags are wrong or
+     * missing
      */
     public static List<VmMapping> ofAll(
             List<ForeignVm> vms, ImportOptions options, Set<String> bridges) {
-        // No flag helps a VM that exceeds a limit, so the user hears of that first.
+        // Report exceeded limits first, because no flag can fix them.
         vms.forEach(HardwareMapper::checkLimits);
         var networkMapper = new NetworkMapper(options.networks(), bridges);
         var usedNetworks =
@@ -85,7 +84,9 @@ public record VmMapping(
             }
             var guestOs = options.guestOs().or(vm::guestOs).orElseThrow();
             var mapping = new HardwareMapper(vm, name, guestOs, networkMapper).map();
-            // They come in their start order, and the nearest ones wait for the rest.
+            // A VM starts after all VMs with a lower start order. If there are too many to list,
+            // keep the last ones: the list is sorted by start order, so they in turn wait for the
+            // earlier VMs.
             var earlierVms =
                     IntStream.range(0, i)
                             .filter(j -> vms.get(j).startOrder() < vm.startOrder())
@@ -121,12 +122,12 @@ public record VmMapping(
                         : slugify(name + "-" + DescriptionValues.firstNonEmpty(sourceName, String.valueOf(index + 1))));
     }
 
-    /** Returns the valid name that is closest to a foreign one. */
+    /** Returns the valid VM name that is closest to the given text. */
     public static Optional<VmName> nameFor(String text) {
         return toVmName(slugify(text));
     }
 
-    /** Keeps letters and digits, without accents, and joins the words with hyphens. */
+    /** Converts text to lowercase ASCII words that are joined by hyphens. */
     private static String slugify(String text) {
         return Normalizer.normalize(DescriptionValues.truncate(text, 200).replace("ß", "ss"), Normalizer.Form.NFD)
                 .replaceAll("\\p{M}", "")

@@ -14,11 +14,12 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Parses Hyper-V's undocumented .vmcx container into the tree that older versions store as XML.
- * Checksums are not verified.
+ * Parses Hyper-V's undocumented binary .vmcx format. The result is the same tree of keys that older
+ * Hyper-V versions store as XML. Checksums are not verified.
  *
- * <p>Two headers are followed by a list of objects, which are key tables or further lists. Each key
- * names its parent by table number and offset. All numbers are little-endian.
+ * <p>The file has two headers, followed by a list of objects. Each object is a table of keys or
+ * another list. Each key refers to its parent by table number and offset. All numbers are
+ * little-endian.
  */
 final class VmcxParser {
     private static final int SIGNATURE = 0x01282014;
@@ -44,7 +45,10 @@ final class VmcxParser {
     private final Map<Integer, Table> tables = new TreeMap<>();
     private final Map<Long, Key> keys = new LinkedHashMap<>();
 
-    /** Parts of a valid file do not overlap, so together they fit into it. This bounds the work. */
+    /**
+     * The regions of a valid file do not overlap, so their total size cannot exceed the file size.
+     * Enforcing this bounds the parsing effort.
+     */
     private long remainingByteBudget;
 
     private record Table(int sequence, ByteBuffer bytes) {}
@@ -60,7 +64,7 @@ final class VmcxParser {
         return content.length >= 4 && new VmcxParser(content).file.getInt(0) == SIGNATURE;
     }
 
-    /** Returns the key {@code configuration}. */
+    /** Parses the file and returns its top-level {@code configuration} node. */
     static ConfigNode parse(byte[] content) {
         var parser = new VmcxParser(content);
         parser.checkVersion();
@@ -105,7 +109,10 @@ final class VmcxParser {
         }
     }
 
-    /** Hyper-V writes a changed table to a new place, so the highest sequence number is current. */
+    /**
+     * Hyper-V writes a changed table to a new location, so a table can occur several times. The
+     * copy with the highest sequence number wins.
+     */
     private void addTable(ByteBuffer bytes) {
         var header = slice(bytes, 0, TABLE_HEADER_BYTES);
         tables.merge(
@@ -121,7 +128,8 @@ final class VmcxParser {
             if (table.get(position) != KEY_TYPE_FREE) {
                 keys.put(keyId(tableNumber, position), parseKey(slice(table, position, length)));
             }
-            // The space of a free entry is never read, so it only has to end the loop.
+            // The length of a free entry has not been validated. If it is out of bounds, the loop
+            // ends.
             position = (int) Math.min(position + length, table.limit());
         }
     }
@@ -162,7 +170,8 @@ final class VmcxParser {
                 parent.node().add(key.node());
             }
         }
-        // A key whose parent is missing or whose ancestors form a loop could be a lost disk.
+        // Reject keys that are unreachable from the root, because ignoring them could silently drop
+        // a disk.
         int reachableCount = 0;
         for (var queue = new ArrayDeque<>(root.children()); !queue.isEmpty(); reachableCount++) {
             queue.addAll(queue.remove().children());

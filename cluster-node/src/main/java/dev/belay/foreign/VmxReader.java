@@ -22,7 +22,7 @@ final class VmxReader {
             Pattern.compile(
                     "(?i)\\s*+(config\\.version|virtualhw\\.version|memsize|guestos|encryption\\.data)\\s*+=");
 
-    /** VMware's BIOS tries the buses in this order, unless it is told otherwise. */
+    /** The default boot order of VMware's BIOS. */
     private static final List<String> BUSES_IN_BOOT_ORDER = List.of("ide", "scsi", "sata", "nvme");
 
     private static final Pattern DRIVE =
@@ -64,7 +64,10 @@ final class VmxReader {
         settings.put(toKeyword(line.substring(0, separator).strip()), unescape(value, charset));
     }
 
-    /** An escape such as {@code |22} is one byte, and several may form one character. */
+    /**
+     * Decodes escapes such as {@code |22}. Each escape is one byte, and several bytes may form one
+     * character.
+     */
     private static String unescape(String value, Charset charset) {
         var text = new StringBuilder();
         var bytes = new ByteArrayOutputStream();
@@ -98,7 +101,7 @@ final class VmxReader {
         return DescriptionValues.parseFlag(get(key), key);
     }
 
-    /** Reads the firmware type, which VMware and VirtualBox name alike. */
+    /** Returns whether a VMware or VirtualBox firmware type means UEFI. */
     static boolean isUefi(String type) {
         return DescriptionValues.requireOneOf(toKeyword(type), "firmware", "bios", "efi", "efi32", "efi64", "efidual")
                 .startsWith("efi");

@@ -16,8 +16,9 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Reads the {@code ova.xml} of a XenServer or XCP-ng export. It is an XML-RPC value that lists
- * database records, which refer to each other by IDs such as {@code Ref:7}.
+ * Reads {@code ova.xml}, the VM description in a XenServer or XCP-ng export (XVA). The file is an
+ * XML-RPC value that lists database records. Records refer to each other by IDs such as {@code
+ * Ref:7}. In Xen's terms, a VBD is a drive, a VDI is a disk image and a VIF is a NIC.
  */
 final class XvaReader {
     private static final Pattern DISK_ID = Pattern.compile("Ref:\\d{1,18}");
@@ -33,7 +34,8 @@ final class XvaReader {
         boolean hasSnapshots = false;
         for (var object : decode("", root).atPath("objects").children()) {
             reader.recordsById.put(object.text("id"), object);
-            // Each object's fields are called its snapshot, whether or not it is one.
+            // The format stores the fields of every object under "snapshot", which is unrelated to
+            // VM snapshots.
             var fields = object.atPath("snapshot");
             if (object.text("class").equals("VM") && !isTrue(fields.text("is_control_domain"))) {
                 if (isTrue(fields.text("is_a_snapshot"))) {
@@ -51,7 +53,10 @@ final class XvaReader {
         return List.copyOf(result);
     }
 
-    /** Turns struct members and array elements into children. The XML's depth bounds the calls. */
+    /**
+     * Converts an XML-RPC value to a node whose children are the struct members or array elements.
+     * The recursion is bounded by {@link ConfigNode#MAX_DEPTH}.
+     */
     private static ConfigNode decode(String name, ConfigNode value) {
         var node = new ConfigNode(name);
         if (value.children().isEmpty()) {
@@ -86,7 +91,7 @@ final class XvaReader {
                                 DescriptionValues.REMEDY_EXPORT_AGAIN));
     }
 
-    /** Returns the records that a list refers to, in the order of a numeric field. */
+    /** Looks up the referenced records and sorts them by a numeric field. */
     private List<ConfigNode> resolveSorted(ConfigNode references, String type, String sortField) {
         return references.children().stream()
                 .map(reference -> require(type, reference.text()))
@@ -98,7 +103,8 @@ final class XvaReader {
     }
 
     private ForeignVm readVm(ConfigNode fields, boolean hasSnapshots) {
-        // Older exports have only the boot policy, which is empty for PV.
+        // Older exports have no domain_type. In those, an empty boot policy indicates a
+        // paravirtualized guest.
         var type = firstNonEmpty(toKeyword(fields.text("domain_type")), "unspecified");
         if (type.equals("unspecified")
                 ? fields.text("HVM_boot_policy").isEmpty()
@@ -122,7 +128,7 @@ final class XvaReader {
             var network =
                     find("network", vif.text("network")).map(networkRecord -> networkRecord.text("name_label")).orElse("");
             builder.addNic(network, vif.text("MAC"), "netfront", "");
-            // The VLAN belongs to the host's interface, which is not exported.
+            // Xen configures the VLAN on the host's interface, which is not part of the export.
             builder.warnIf(!network.isEmpty(), ImportWarnings.possibleVlan(network));
         }
         builder.warnIf(hasSnapshots, ImportWarnings.SNAPSHOTS);
@@ -134,7 +140,10 @@ final class XvaReader {
         return builder.build();
     }
 
-    /** The template "Other install media" enables Viridian for any system, so it proves nothing. */
+    /**
+     * Detects the guest OS. Viridian (Hyper-V emulation) indicates Windows, except with the
+     * template "Other install media", which always enables it.
+     */
     private Optional<GuestOs> detectGuestOs(ConfigNode fields) {
         var osVersion =
                 find("VM_guest_metrics", fields.text("guest_metrics"))

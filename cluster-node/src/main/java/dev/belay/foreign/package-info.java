@@ -1,4 +1,7 @@
-/** Reads the VM descriptions of other hypervisors and maps them to specifications. No I/O. */
+/**
+ * Reads the VM descriptions of other hypervisors and converts them to Belay VM specifications. This
+ * package performs no I/O.
+ */
 @NullMarked
 package dev.belay.foreign;
 

@@ -14,17 +14,19 @@ import java.util.List;
 import java.util.function.Function;
 
 /**
- * What drives say of themselves (SMART), by {@code smartctl} where that is installed.
- *
- * @param commandRunner runs a command in bounded time, and returns what it printed
+ * Reports the SMART health of this server's drives, if {@code smartctl} is installed.
+ * @param commandRunner runs a command with a timeout and returns its output
  */
 public record DriveSensor(Function<List<String>, String> commandRunner) implements Sensor {
     private static final ObjectMapper JSON = Mappers.PLAIN;
 
-    /** The numbers of the attributes Current_Pending_Sector and Offline_Uncorrectable. */
+    /** The IDs of the attributes Current_Pending_Sector and Offline_Uncorrectable. */
     private static final List<Integer> UNREADABLE_SECTOR_ATTRIBUTES = List.of(197, 198);
 
-    /** The bit of an NVMe drive's warnings that only says how warm it is: the limits tell that. */
+    /**
+     * The temperature bit of an NVMe drive's critical warnings. This bit alone does not count as a
+     * drive failure, because {@link TemperatureSensor} reports overheating.
+     */
     private static final int NVME_TEMPERATURE_WARNING = 2;
 
     @Override
@@ -50,8 +52,8 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
     private Component checkDrive(JsonNode drive) {
         var name = drive.path("name").asText();
         var scannedType = drive.path("type").asText();
-        // A scan opens no drive, and calls those with SATA that, too: smartctl finds out which it
-        // is.
+        // A scan does not open the drives, so it lists SATA drives as "scsi" too. With "auto",
+        // smartctl detects the real type.
         var deviceType = scannedType.equals("scsi") ? "auto" : scannedType;
         return parse(name, runSmartctl("--health", "--attributes", "--device=" + deviceType, "--", name));
     }
@@ -86,8 +88,8 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
     }
 
     /**
-     * Runs smartctl. What it prints counts, whatever its exit status: that has a bit for each thing
-     * found.
+     * Runs smartctl and parses its output. The exit status is ignored, because it is a bit mask of
+     * findings.
      */
     private JsonNode runSmartctl(String... options) {
         var command = new java.util.ArrayList<>(List.of("smartctl", "--json"));

@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Reads small files below {@code /sys} and {@code /proc}. One that is missing or odd counts as
- * empty.
+ * Reads small files under {@code /sys} and {@code /proc}. A missing or malformed file gives an
+ * empty result.
  */
 final class KernelFiles {
     private static final int MAX_BYTES = 4096;
@@ -36,7 +36,7 @@ final class KernelFiles {
                 });
     }
 
-    /** The files in a folder, in the order of their names; none when the folder is not there. */
+    /** Lists a directory, sorted by name. The list is empty if the directory cannot be read. */
     static List<Path> list(Path directory) {
         if (!Files.isDirectory(directory)) {
             return List.of();

@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Errors that the memory controllers count (EDAC). One that was corrected now and then is usual;
- * many in a day announce one that cannot be.
+ * Reports the errors counted by the memory controllers (EDAC). An occasional corrected error is
+ * normal, but many in one day predict an uncorrectable error.
  */
 public final class MemorySensor implements Sensor {
     static final int POLLS_PER_DAY = 24 * 60;
@@ -22,7 +22,10 @@ public final class MemorySensor implements Sensor {
 
     private final Path controllersDir;
 
-    /** Corrected errors by controller, at each look of the last day. */
+    /**
+     * For each controller, the corrected-error counts that were read in the last 24 hours, oldest
+     * first.
+     */
     private final Map<String, Deque<Long>> countHistory = new HashMap<>();
 
     public MemorySensor(Path root) {
@@ -84,7 +87,7 @@ public final class MemorySensor implements Sensor {
     private long updateDailyCount(String name, long count) {
         var counts = countHistory.computeIfAbsent(name, _ -> new ArrayDeque<>());
         if (!counts.isEmpty() && counts.getLast() > count) {
-            // Somebody has set the counter back.
+            // The counter was reset.
             counts.clear();
         }
         counts.addLast(count);

@@ -12,14 +12,14 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Tells for how much of the last five minutes all work stood still for want of memory, or of disks
- * (PSI). That some work waits for a processor is usual on a busy server.
+ * Reports memory and I/O pressure (Linux PSI): the percentage of time that all tasks were stalled,
+ * averaged over five minutes. CPU pressure is ignored, because it is normal on a busy server.
  */
 public final class PressureSensor implements Sensor {
     private static final Pattern ALL_TASKS_STALLED_LINE =
             Pattern.compile("^full .*\\bavg300=([0-9]{1,3}\\.[0-9]{1,2})\\b");
 
-    /** From this percentage of the time on a server is called sick; less is usual on a busy one. */
+    /** Lower values are normal on a busy server. */
     private static final double DEGRADED_STALL_PERCENT = 80;
 
     private final Path directory;

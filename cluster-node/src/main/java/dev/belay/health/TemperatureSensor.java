@@ -13,23 +13,24 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * How hot processors, memory and drives are, by the limits that they tell themselves. Other inputs
- * of a board are often connected to nothing, and then read anything.
+ * Compares the temperatures of CPUs, memory and drives with the limits that these devices report.
+ * Other mainboard inputs are ignored, because they are often unconnected and return arbitrary
+ * values.
  */
 public final class TemperatureSensor implements Sensor {
     private static final Set<String> SUPPORTED_CHIPS =
             Set.of("coretemp", "k10temp", "zenpower", "jc42", "spd5118", "nvme", "drivetemp");
 
     /**
-     * To processors and memory, the maximum is where all cooling should be on: many are as hot as
-     * that whenever they work. So only what is critical to them counts.
+     * CPU and memory chips, for which only the critical limit is checked. Their "max" limit merely
+     * calls for full cooling, and many chips reach it under normal load.
      */
     private static final Set<String> CRITICAL_ONLY_CHIPS =
             Set.of("coretemp", "k10temp", "zenpower", "jc42", "spd5118");
 
     /**
-     * Lower limits, in thousandths of a degree, are not believed: makers write any number where
-     * they have none.
+     * A limit below this value is ignored, because devices without a real limit report arbitrary
+     * values.
      */
     private static final long MIN_LIMIT_MILLIDEGREES = 40_000;
 
@@ -123,7 +124,8 @@ public final class TemperatureSensor implements Sensor {
     }
 
     /**
-     * A name that lasts: the kernel numbers chips anew at each boot, but not what they belong to.
+     * Returns a name based on the chip's device, because the kernel renumbers the chips at every
+     * boot.
      */
     private static String stableName(Path chip) {
         var chipType = KernelFiles.readText(chip.resolve("name")).orElse("");

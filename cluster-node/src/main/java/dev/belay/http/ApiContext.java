@@ -6,7 +6,7 @@ import dev.belay.admin.ServerQueries;
 import dev.belay.decision.Singleton;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** What the handlers of one listening endpoint work with. */
+/** The dependencies shared by the request handlers of one HTTP endpoint. */
 public record ApiContext(
         ClusterReader reader,
         EntityRequests entities,
@@ -18,7 +18,10 @@ public record ApiContext(
         return new ReplyAwaiter(limits.requestTimeout());
     }
 
-    /** Answers with what this node knows, and says whether that may be out of date. */
+    /**
+     * Responds with a value from this node's local view of the cluster. A header indicates whether
+     * that view is up to date.
+     */
     public HttpResponse respondWith(Object value) {
         return Responses.json(200, value, Responses.currentHeader(reader.isCurrent()));
     }

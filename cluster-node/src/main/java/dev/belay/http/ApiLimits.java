@@ -3,26 +3,27 @@ package dev.belay.http;
 import java.time.Duration;
 
 /**
- * How long the endpoint waits, and how much it takes.
- *
- * @param requestTimeout how long it waits for one answer of the cluster
- * @param heartbeatInterval the time between two signs of life on a quiet event stream
- * @param maxVms how many the cluster may have
- * @param rate how many requests this node answers
+ * The timeouts and limits of the HTTP API.
+ * @param requestTimeout how long to wait for one reply from the cluster
+ * @param heartbeatInterval the time between heartbeats on an idle event stream
+ * @param maxVms the maximum number of VMs in the cluster
+ * @param rate the request rate limit of this node
  */
 public record ApiLimits(Duration requestTimeout, Duration heartbeatInterval, int maxVms, Rate rate) {
     /**
-     * How many requests are answered.
-     *
-     * @param perSecond in the long run
-     * @param burst after a while with fewer
+     * A rate limit.
+     * @param perSecond the sustained rate
+     * @param burst the number of requests allowed at once after a quiet period
      */
     public record Rate(int perSecond, int burst) {}
 
-    /** The largest cluster that {@code belay bench scale} measures. */
+    /** The largest number of VMs that {@code belay bench scale} tests. */
     private static final int MAX_VMS = 5000;
 
-    /** A creation asks twice; both together stay below the server's own time-out. */
+    /**
+     * Twice the request timeout must stay below the HTTP server's timeout, because creating a VM
+     * takes two cluster requests.
+     */
     public static final ApiLimits DEFAULT =
             new ApiLimits(
                     Duration.ofSeconds(10), Duration.ofSeconds(10), MAX_VMS, new Rate(200, 1000));

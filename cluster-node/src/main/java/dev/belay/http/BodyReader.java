@@ -12,16 +12,13 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.stream.Materializer;
 import org.apache.pekko.util.ByteString;
 
-/**
- * Takes a request's body off the wire, whatever the request is, and keeps no more of it than is
- * allowed.
- */
+/** Reads a request's body into memory, subject to a size limit and a timeout. */
 public final class BodyReader {
     static final int MAX_BODY_BYTES = 64 * 1024;
 
     /**
-     * So much of a body that is too large is read and thrown away, so that the caller gets an
-     * answer rather than a reset connection.
+     * An oversized body is read and discarded up to this size, so that the client receives an error
+     * response instead of a connection reset.
      */
     private static final long MAX_DRAIN_BYTES = 4L * 1024 * 1024;
 

@@ -18,14 +18,14 @@ import org.apache.pekko.http.javadsl.model.AttributeKey;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
- * Who has sent a request, and what they may do.
- *
- * @param name as the record of events has it
- * @param isRoot whether no rule holds for them: root on this machine, or anybody whom this node
- *     lets in without asking
- * @param address the address of their machine
- * @param authMethod by which login or token they were known; empty: they needed none
- * @param expiresAt until when that lets them in
+ * The sender of an API request, with the sender's permissions.
+ * @param name the name that appears in audit events
+ * @param isRoot whether permission checks are skipped, as they are for the local root user and on a
+ * node that requires no authentication
+ * @param address the address of the client machine
+ * @param authMethod the login or token that authenticated the caller; empty if no credentials were
+ * needed
+ * @param expiresAt when those credentials expire
  */
 public record Caller(
         String name,
@@ -36,11 +36,14 @@ public record Caller(
         Optional<Instant> expiresAt) {
     private static final AttributeKey<Caller> KEY = AttributeKey.create("caller", Caller.class);
 
-    /** Where nobody has to say who they are. */
+    /** The caller on a node that requires no authentication. */
     public static final Caller ANONYMOUS =
             new Caller("somebody", Permissions.ALL, true, "", "", Optional.empty());
 
-    /** The same, while this node does not know yet whether there are accounts: they only look. */
+    /**
+     * An anonymous caller who is limited to reading, because this node has not yet determined
+     * whether accounts exist.
+     */
     public static final Caller ANONYMOUS_VIEWER =
             new Caller(
                     "somebody",
@@ -50,11 +53,11 @@ public record Caller(
                     "",
                     Optional.empty());
 
-    /** Root on this machine. */
+    /** The root user of this machine. */
     public static final Caller ROOT =
             new Caller("root", Permissions.ALL, true, "", "", Optional.empty());
 
-    /** Whoever has the word in the file that {@code belay.http.token-file} names. */
+    /** A caller who presented the token from {@code belay.http.token-file}. */
     public static final Caller SHARED_TOKEN =
             new Caller("token-file", Permissions.ALL, false, "", "token", Optional.empty());
 
@@ -63,7 +66,7 @@ public record Caller(
                 identity.name(), identity.permissions(), false, "", identity.authMethod(), Optional.of(identity.expiresAt()));
     }
 
-    /** Tells who has sent this request, which has come through the entrance. */
+    /** Returns the caller of a request that has passed access control. */
     public static Caller of(HttpRequest request) {
         return request.getAttribute(KEY)
                 .orElseThrow(() ->
@@ -78,7 +81,7 @@ public record Caller(
         return new Caller(name, permissions, isRoot, remoteAddress, authMethod, expiresAt);
     }
 
-    /** What the record of events has of this request. */
+    /** Returns the audit event that attributes the request to this caller. */
     public RequestAudited auditEvent(Object request) {
         return auditEventForType(request.getClass());
     }
@@ -99,12 +102,14 @@ public record Caller(
         return permissions.appliesTo(vm.value());
     }
 
-    /** Names a VM in a sentence, unless they may not see it. */
+    /**
+     * Returns how to refer to the VM in a message. The VM's name is hidden if the caller may not
+     * access it.
+     */
     public String describeVm(VmName vm) {
         return canAccess(vm) ? "VM '%s'".formatted(vm) : "a VM that you cannot access";
     }
 
-    /** Specifications of the VMs for which their role holds. */
     public List<VmSpec> accessibleVms(ClusterReader reader) {
         return reader.vms().stream()
                 .map(vm -> vm.vm().spec())
@@ -112,14 +117,19 @@ public record Caller(
                 .toList();
     }
 
-    /** For VMs that a request names elsewhere than in its path. */
+    /**
+     * Throws unless the caller may access the VM. Handlers must call this for any VM that is not
+     * named in the request path.
+     */
     public void requireAccess(VmName vm) {
         if (!canAccess(vm)) {
             throw new ProblemException(accessDenied(vm.value()));
         }
     }
 
-    /** The same whether there is such a VM or not. */
+    /**
+     * Returns the error for an inaccessible VM. The error does not reveal whether the VM exists.
+     */
     public Problem accessDenied(String vm) {
         return forbidden(
                 "You do not have access to VM '%s': %s has the role %s"
@@ -132,7 +142,8 @@ public record Caller(
     }
 
     /**
-     * Refuses a specification that reaches beyond the caller's VMs. See {@link SpecPermissions}.
+     * Rejects a specification that refers to VMs or resources outside the caller's permissions. See
+     * {@link SpecPermissions}.
      */
     public void requirePermitted(VmSpec spec, Optional<VmSpec> currentSpec, List<VmSpec> accessibleVms) {
         requireAccess(spec.name());

@@ -6,9 +6,14 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets one handler compute at a time. Virtual threads are not time-sliced, so two busy handlers
- * could take both carrier threads of a small server, and delay the cluster log until a lease
- * expires. This is not a lock: it gives no mutual exclusion.
+ * Lets only one request handler use the CPU at a time.
+ *
+ * <p>Virtual threads are not time-sliced, so two busy handlers could occupy both carrier threads of
+ * a two-core server. That could stall the replicated cluster log until a server's lease (its
+ * permission to run VMs) expires.
+ *
+ * <p>The permit does not provide mutual exclusion, because a waiting thread can take it from a
+ * blocked owner.
  */
 final class CarrierThreadPermit {
     private static final long OWNER_CHECK_INTERVAL_MILLIS = 20;
@@ -19,7 +24,8 @@ final class CarrierThreadPermit {
     void acquire() {
         try {
             while (!permit.tryAcquire(OWNER_CHECK_INTERVAL_MILLIS, TimeUnit.MILLISECONDS)) {
-                // An owner that waits for a lock uses no carrier, and must not stall the whole API.
+                // Take the permit from a blocked owner. That thread is not using a carrier thread,
+                // and must not stall the whole API.
                 var currentOwner = owner.get();
                 if (currentOwner != null
                         && currentOwner.getState() != Thread.State.RUNNABLE
@@ -33,7 +39,7 @@ final class CarrierThreadPermit {
         }
     }
 
-    /** Does nothing if another thread has taken the permit over. */
+    /** Releases the permit, unless another thread has taken it in the meantime. */
     void release() {
         if (owner.compareAndSet(Thread.currentThread(), null)) {
             permit.release();

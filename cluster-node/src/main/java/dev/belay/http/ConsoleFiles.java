@@ -28,10 +28,12 @@ import org.apache.pekko.http.javadsl.server.Route;
 import org.apache.pekko.util.ByteString;
 
 /**
- * The page for people, from this node's own jars. It holds no secret, so everybody may have it.
+ * Serves the web console's static files from this node's jars. The files contain no secrets, so
+ * they need no authentication.
  *
- * <p>All is read at the start: a disk that stands still later does not matter. A browser asks each
- * time whether a file has changed, by what is in it: the times of files in our jars never change.
+ * <p>All files are loaded at startup, so the console keeps working if the disk hangs later.
+ * Browsers revalidate each file by a content hash, because the timestamps in Belay's jars never
+ * change.
  */
 final class ConsoleFiles extends AllDirectives {
     private static final String CONSOLE_DIRECTORY = "/dev/belay/console/";
@@ -76,7 +78,7 @@ final class ConsoleFiles extends AllDirectives {
                     "what-if.js",
                     "words.js");
 
-    /** Nothing from elsewhere, no script in the page itself, and in no other site's frame. */
+    /** The security policy forbids external resources, inline scripts and framing. */
     private static final List<HttpHeader> COMMON_HEADERS =
             List.of(
                     RawHeader.create("Cache-Control", "no-cache"),
@@ -133,14 +135,14 @@ final class ConsoleFiles extends AllDirectives {
         loadXterm();
     }
 
-    /** Reads the terminal for guests' serial consoles. */
+    /** Loads the terminal emulator for guests' serial consoles. */
     private void loadXterm() {
         for (var name : List.of("lib/xterm.mjs", "css/xterm.css")) {
             files.put("xterm/" + name, StoredFile.read(name, XTERM_DIRECTORY + name));
         }
     }
 
-    /** Reads the viewer of guests' screens. */
+    /** Loads the viewer for guests' screens. */
     private void loadNoVnc() {
         var entryPoint =
                 Objects.requireNonNull(
@@ -173,7 +175,10 @@ final class ConsoleFiles extends AllDirectives {
         }
     }
 
-    /** A library's path has its version, which only the parent POM names. */
+    /**
+     * Reads a library's version from its Maven metadata. Resource paths contain the version, and
+     * this lookup avoids repeating it in the code.
+     */
     private static String libraryVersion(String artifact) {
         var pomProperties = "/META-INF/maven/" + artifact + "/pom.properties";
         try (var in = ConsoleFiles.class.getResourceAsStream(pomProperties)) {

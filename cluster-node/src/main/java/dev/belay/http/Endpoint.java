@@ -8,14 +8,13 @@ import java.util.Optional;
 import javax.net.ssl.SSLContext;
 
 /**
- * Where a node answers, and whom.
- *
- * @param address what to listen on; {@code 0.0.0.0} for all
- * @param port 0 for any free one
- * @param tls empty: it speaks HTTP, otherwise HTTPS only
- * @param remoteAccess where people on other machines log in, if that is elsewhere
- * @param joinPortFingerprint the fingerprint of the certificate at the port where machines join, if there is
- *     one
+ * The address, authentication and TLS settings with which a node serves the HTTP API.
+ * @param address the address to listen on; {@code 0.0.0.0} for all interfaces
+ * @param port the port to listen on; 0 for any free port
+ * @param tls the context for serving only HTTPS, or empty for plain HTTP
+ * @param remoteAccess the separate listener for logins from other machines, if any
+ * @param joinPortFingerprint the fingerprint of the certificate that this node presents to joining
+ * nodes; empty if it has no join port
  */
 public record Endpoint(
         String address,
@@ -25,9 +24,8 @@ public record Endpoint(
         Optional<RemoteAccess> remoteAccess,
         Optional<Fingerprint> joinPortFingerprint) {
     /**
-     * The same port of the address by which other machines reach this node.
-     *
-     * @param certificate which the node has made itself
+     * An additional HTTPS listener that uses the same port on the node's externally reachable
+     * address.
      */
     public record RemoteAccess(String address, SelfSignedCertificate certificate) {}
 
@@ -43,7 +41,7 @@ public record Endpoint(
         return new Endpoint(address, port, sharedToken, tls, remoteAccess, Optional.of(fingerprint));
     }
 
-    /** The endpoint for other machines. */
+    /** Returns the endpoint of the separate listener for other machines, if any. */
     public Optional<Endpoint> remoteEndpoint() {
         return remoteAccess.map(remote ->
                 new Endpoint(
@@ -55,7 +53,7 @@ public record Endpoint(
                         joinPortFingerprint));
     }
 
-    /** What people have to type to get there; empty: the configuration says it, if anything. */
+    /** Returns the URL of the separate listener for other machines, if any. */
     public Optional<String> remoteUrl() {
         return remoteAccess.map(remote ->
                 "https://%s:%d"
@@ -66,19 +64,18 @@ public record Endpoint(
                                 port));
     }
 
-    /** Whether only this machine reaches it, and it needs no certificate for that. */
     public boolean isPlainLoopback() {
         return isLoopback() && tls.isEmpty();
     }
 
-    /** Whether anybody who reaches the API from another machine gets an answer. */
+    /** Returns whether this endpoint is reachable from other machines and has no shared token. */
     public boolean isOpenToAll() {
         return sharedToken.isDisabled() && !isLoopback();
     }
 
     /**
-     * Whether only this machine reaches the address. Names are not looked up: that may take long,
-     * and a lease does not wait for it.
+     * Returns whether the address is a loopback address. Host names are not resolved, because the
+     * server's lease (its permission to run VMs) could expire during a slow DNS lookup.
      */
     private boolean isLoopback() {
         return address.equals("localhost")
@@ -89,7 +86,7 @@ public record Endpoint(
         return tls.isPresent() ? "https" : "http";
     }
 
-    /** Returns where other machines reach the console; empty if they cannot. */
+    /** Returns the URL at which other machines reach the web console, or empty if they cannot. */
     public Optional<String> consoleUrl(String nodeHost, boolean allowsRemoteLogin) {
         if (isLoopback()) {
             return remoteUrl().filter(_ -> allowsRemoteLogin);

@@ -10,7 +10,7 @@ import org.apache.pekko.http.scaladsl.model.IllegalUriException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The one table from what was thrown to what the caller sees. */
+/** Maps exceptions to the problems that API clients receive. */
 public final class ExceptionMapper {
     private static final Logger log = LoggerFactory.getLogger(ExceptionMapper.class);
 
@@ -27,7 +27,10 @@ public final class ExceptionMapper {
         };
     }
 
-    /** What a caller is told whose question got no answer: nothing was to be changed. */
+    /**
+     * Returns the problem for a query that got no response. Use it only if the request has changed
+     * nothing.
+     */
     public static Problem notResponding(Throwable failure) {
         return new Problem(
                 Code.NOT_ANSWERING,
@@ -36,7 +39,7 @@ public final class ExceptionMapper {
                 "Try again on this or another node. If the error persists, check /api/v1/health/ready and make sure that the cluster has quorum.");
     }
 
-    /** What a failure says about itself, in one line. */
+    /** Returns a one-line description of a failure. */
     public static String summarize(Throwable failure) {
         var cause = Failures.unwrap(failure);
         var message = cause.getMessage();

@@ -13,13 +13,17 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Runs request handlers as blocking code on virtual threads. Each instance is a group with its own
- * limit, and the groups take turns, so a flood of one kind of request does not starve another.
+ * Runs request handlers as blocking code on virtual threads.
  *
- * <p>Actors and stream stages may call only {@link #submit}, {@link #start} and {@link #offload}.
+ * <p>Each instance is a group of handlers with its own concurrency limit. To use the CPU, a handler
+ * needs the single {@link CarrierThreadPermit}, which it releases while it waits. The groups get
+ * the permit in turn, so that a flood of requests in one group cannot starve the other groups.
+ *
+ * <p>Actors and stream stages must not block, so they may call only {@link #submit}, {@link #start}
+ * and {@link #offload}.
  */
 public final class Handlers {
-    /** Half of the connections that a port accepts. */
+    /** The limit per group, which is half of the HTTP server's connection limit. */
     static final int MAX_CONCURRENT = 512;
 
     private static final long POLL_INTERVAL_MILLIS = 20;
@@ -29,10 +33,16 @@ public final class Handlers {
 
     private final Semaphore slots = new Semaphore(MAX_CONCURRENT);
 
-    /** Only the head of this queue competes with the other groups. */
+    /**
+     * Lets only one handler of this group wait for the permit at a time, so that all groups get an
+     * equal share.
+     */
     private final Semaphore permitQueue = new Semaphore(1, true);
 
-    /** Starts a handler, or fails at the limit: a queued change could outlive its client. */
+    /**
+     * Starts a handler, or fails if the group is at its limit. Excess requests are not queued,
+     * because a queued change might be applied after its client has given up.
+     */
     public <T> CompletableFuture<T> submit(Supplier<T> handler) {
         if (!slots.tryAcquire()) {
             return CompletableFuture.failedFuture(
@@ -45,7 +55,10 @@ public final class Handlers {
         return spawn(handler).whenComplete((_, _) -> slots.release());
     }
 
-    /** Starts blocking work in parallel with the caller. It does not count toward the limit. */
+    /**
+     * Starts blocking work in parallel with the caller. The work does not count toward the
+     * concurrency limit.
+     */
     public static <T> CompletableFuture<T> start(Supplier<T> work) {
         return CURRENT_GROUP.orElse(BACKGROUND_GROUP).spawn(work);
     }
@@ -55,30 +68,33 @@ public final class Handlers {
         return CompletableFuture.runAsync(work, Thread.ofPlatform().daemon().name(threadName)::start);
     }
 
-    /** Returns the result or throws the failure; a checked one stays wrapped. Has no timeout. */
+    /**
+     * Waits without a timeout, then returns the stage's result or throws its failure. A checked
+     * exception is wrapped in an unchecked exception.
+     */
     public static <T> T await(CompletionStage<T> stage) {
         var future = stage.toCompletableFuture();
         return future.isDone() ? Await.result(future) : withPermitReleased(() -> Await.result(future));
     }
 
-    /** Stops waiting after the timeout, and leaves the stage itself running. */
+    /** Waits for the stage's result until the timeout. A timeout does not cancel the stage. */
     public static <T> T await(CompletionStage<T> stage, Duration timeout) {
         return await(withTimeout(stage, timeout));
     }
 
-    /** Starts a timeout now, for a stage that is awaited later. */
+    /** Returns a copy of the stage with a timeout that starts now. */
     public static <T> CompletionStage<T> withTimeout(CompletionStage<T> stage, Duration timeout) {
         return stage.toCompletableFuture()
                 .copy()
                 .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    /** Returns false if the condition does not become true in time. */
+    /** Polls until the condition is true. Returns false on timeout. */
     public static boolean pollUntil(Duration timeout, BooleanSupplier condition) {
         return withPermitReleased(() -> Await.until(timeout, POLL_INTERVAL_MILLIS, condition));
     }
 
-    /** Lets other handlers compute during a call that only waits. */
+    /** Releases the permit during a blocking call, so that other handlers can run. */
     public static <T> T withPermitReleased(Supplier<T> blockingCall) {
         PERMIT.release();
         try {
@@ -90,12 +106,18 @@ public final class Handlers {
         }
     }
 
-    /** Maps all items in parallel. Waits for all, then throws the first item's failure, if any. */
+    /**
+     * Maps the items in parallel and waits until all have finished. If any fail, this method throws
+     * the first failure in list order.
+     */
     public static <A, B> List<B> mapInParallel(List<A> items, Function<A, B> work) {
         return runAll(items, work).stream().map(Await::result).toList();
     }
 
-    /** Starts the items in order, and returns their outcomes when all have succeeded or failed. */
+    /**
+     * Processes the items in parallel, starting them in list order. All returned futures are
+     * already complete.
+     */
     public static <A, B> List<CompletableFuture<B>> runAll(List<A> items, Function<A, B> work) {
         var outcomes = new ArrayList<CompletableFuture<B>>();
         for (var item : items) {

@@ -24,12 +24,16 @@ import org.apache.pekko.http.javadsl.server.RejectionHandler;
 import org.apache.pekko.http.javadsl.server.Route;
 import org.apache.pekko.http.javadsl.server.UnacceptedResponseContentTypeRejection;
 
-/** Reads each request's body, has a guard check it, dispatches it, and answers what is wrong. */
+/**
+ * Builds the top-level HTTP route. The route reads each request's body, applies access control,
+ * dispatches to a handler, and converts failures into error responses.
+ */
 public final class HttpApi extends AllDirectives {
     /** Decides whether a request reaches its handler. */
     public interface Guard {
         /**
-         * @param operation empty if the API has none for the request's path and method
+         * Returns a route that either calls the handler or rejects the request.
+         * @param operation empty if no API operation matches the request's path and method
          */
         Route guard(
                 HttpRequest request,
@@ -37,7 +41,7 @@ public final class HttpApi extends AllDirectives {
                 Function<HttpRequest, Route> handler);
     }
 
-    /** The only operation whose body is not read first. */
+    /** The only operation whose body is streamed instead of being read before dispatch. */
     public static final String UPLOAD_OPERATION_ID = "uploadImage";
 
     private HttpApi() {}
@@ -66,12 +70,13 @@ public final class HttpApi extends AllDirectives {
                         }));
     }
 
-    /** Every request's body is read first, so that none is left on the connection. */
+    /** Reads the body before routing, so that no unconsumed data remains on the connection. */
     private Route withBody(Supplier<Route> inner) {
         return extractMaterializer(materializer ->
                 extractRequest(received -> {
                     var request = received.addAttribute(TaskRegistry.MATERIALIZER, materializer);
-                    // An upload is streamed, and a refused one must not be read to its end.
+                    // An upload is streamed. Closing the connection avoids having to drain a
+                    // rejected upload.
                     return RouteTable.find(request)
                                     .filter(operation -> operation.id().equals(UPLOAD_OPERATION_ID))
                                     .isPresent()
@@ -84,10 +89,7 @@ public final class HttpApi extends AllDirectives {
                 }));
     }
 
-    /**
-     * Starts something. What it throws at once fails the stage, too, so that there is one way for
-     * failures.
-     */
+    /** Runs an asynchronous action, and converts a synchronous exception into a failed stage. */
     private static <T> CompletionStage<T> callCatching(Supplier<CompletionStage<T>> action) {
         return CompletableFuture.completedFuture(action).thenCompose(Supplier::get);
     }
@@ -152,7 +154,8 @@ public final class HttpApi extends AllDirectives {
     }
 
     private static String path(HttpRequest request) {
-        // Still encoded, as it was sent: a problem's instance is a URI reference.
+        // The path stays percent-encoded, because the "instance" field of an error response must be
+        // a URI reference.
         return request.getUri().getPathString();
     }
 }

@@ -24,9 +24,11 @@ import org.apache.pekko.stream.SystemMaterializer;
 import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Sink;
 
-/** The open port. It closes with its actor system, or by {@link #stop}. */
+/**
+ * A bound HTTP or HTTPS listener. It closes when its actor system terminates or {@link #stop} is
+ * called.
+ */
 public final class HttpServer {
-    /** When the port closes, requests that are still being answered may take this long. */
     private static final Duration SHUTDOWN_GRACE_PERIOD = Duration.ofSeconds(2);
 
     private static final Path PROC_SELF = Path.of("/proc/self");
@@ -74,8 +76,8 @@ public final class HttpServer {
     }
 
     /**
-     * Answers what comes by one connection, and tells when that is over. Each request says which
-     * connection it came by: Pekko would only tell of the other end.
+     * Serves one connection, and completes when the connection closes. Both socket addresses are
+     * attached to each request, because Pekko provides only the remote address.
      */
     private static CompletionStage<Done> serve(
             IncomingConnection connection,
@@ -94,7 +96,7 @@ public final class HttpServer {
                                                         request.addAttribute(SocketPeer.KEY, peer))),
                         (_, termination) -> termination)
                 .run(materializer)
-                // One that broke off is over, too.
+                // A failed connection must not fail the listener.
                 .exceptionally(_ -> Done.done());
     }
 
@@ -114,7 +116,7 @@ public final class HttpServer {
         return ServerSettings.create(Adapter.toClassic(system))
                 .withServerHeader(Optional.empty())
                 .withTransparentHeadRequests(true)
-                // The gate looks at this address.
+                // Authentication needs the remote address.
                 .withRemoteAddressAttribute(true)
                 .withParsingErrorHandler(MalformedRequestHandler.class.getName());
     }

@@ -12,9 +12,9 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSession;
 
 /**
- * Redirects a browser that opens the HTTPS port with plain HTTP. Pekko cannot serve both on one
- * port, so this wraps its TLS engine. API requests still fail, so that no program keeps sending its
- * token in the clear.
+ * Redirects a browser to HTTPS if it sends plain HTTP to the HTTPS port. Pekko cannot serve both
+ * protocols on one port, so this class wraps the TLS engine. Plain HTTP requests to the API fail
+ * instead of being redirected, so that no client keeps sending its token unencrypted.
  */
 final class HttpsRedirect extends SSLEngine {
     private static final Pattern HOST_HEADER =

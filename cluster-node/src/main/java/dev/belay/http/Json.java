@@ -21,8 +21,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How Belay's values look in JSON: a record's components and nothing else, absent values null,
- * times in ISO 8601.
+ * The JSON mapping of the HTTP API. Only a record's components are serialized, absent values become
+ * null, and times use ISO 8601.
  */
 public final class Json {
     public static final ObjectMapper MAPPER =
@@ -48,7 +48,10 @@ public final class Json {
         }
     }
 
-    /** Writes these records as their only component. A mix-in would depend on its Java name. */
+    /**
+     * Serializes each of the listed record types as the bare value of its only component. Mix-ins
+     * are not used, because they would break if the component were renamed.
+     */
     private static final class ScalarRecordIntrospector extends JacksonAnnotationIntrospector {
         private static final Set<Class<?>> TYPES =
                 Set.of(VmName.class, ServerName.class, Epoch.class, Incarnation.class);
@@ -64,7 +67,10 @@ public final class Json {
         }
     }
 
-    /** Not even the hash is shown. */
+    /**
+     * Serializes a {@link SecretHash} through its {@code toString()}, which does not reveal the
+     * hash.
+     */
     private abstract static class RedactedMixIn {
         @Override
         @JsonValue

@@ -8,12 +8,15 @@ import org.apache.pekko.http.scaladsl.model.ErrorInfo;
 import org.apache.pekko.http.scaladsl.model.StatusCode;
 import org.apache.pekko.http.scaladsl.settings.ServerSettings;
 
-/** Answers what is not HTTP at all, before there is a request. Made by Pekko, by its name. */
+/**
+ * Responds to input that cannot be parsed as an HTTP request. Pekko instantiates this class by
+ * name.
+ */
 public final class MalformedRequestHandler extends ParsingErrorHandler {
     @Override
     public HttpResponse handle(
             StatusCode status, ErrorInfo error, LoggingAdapter log, ServerSettings settings) {
-        // Garbage is the sender's matter: it must not fill this node's log.
+        // Log at debug level, so that clients cannot flood this node's log with garbage.
         log.debug("Malformed request: {}", error.summary());
         var problem =
                 new Problem(

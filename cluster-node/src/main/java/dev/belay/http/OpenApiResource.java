@@ -7,7 +7,10 @@ import java.util.Objects;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /openapi.yaml}: this API, as programs read it. A test holds it against the code. */
+/**
+ * Serves {@code /openapi.yaml}, the machine-readable description of this API. A test checks the
+ * document against the code.
+ */
 final class OpenApiResource implements Resource {
     private final String document = loadDocument();
 

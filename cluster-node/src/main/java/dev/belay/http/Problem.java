@@ -5,14 +5,16 @@ import java.util.Locale;
 import java.util.Map;
 
 /**
- * What went wrong, for people and for programs: RFC 9457, plus what to do about it.
- *
- * @param detail what was expected and what came instead
- * @param hint what to do
- * @param extensions members that only this kind of problem has
+ * An API error in the format of RFC 9457 (Problem Details), extended with a hint.
+ * @param detail what went wrong
+ * @param hint how the user can resolve the problem
+ * @param extensions additional JSON members specific to this type of problem
  */
 public record Problem(Code code, String detail, String hint, Map<String, Object> extensions) {
-    /** Never renamed: programs compare them. Each is listed in docs/api.md, which a test checks. */
+    /**
+     * The problem types. Never rename them, because clients depend on the names. A test checks that
+     * docs/api.md lists each type.
+     */
     public enum Code {
         UNAUTHORIZED(401, "Missing or invalid credentials"),
         FOREIGN_PAGE(403, "Cross-site request blocked"),
@@ -67,13 +69,13 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
         this(code, detail, hint, Map.of());
     }
 
-    /** The same problem, with more words around its detail. */
     public Problem wrapDetail(String prefix, String suffix) {
         return new Problem(code, prefix + detail + suffix, hint, extensions);
     }
 
     /**
-     * @param instance the path that was asked for
+     * Returns the response body.
+     * @param instance the request path
      */
     ObjectNode toJson(String instance) {
         var node = Json.MAPPER.createObjectNode();

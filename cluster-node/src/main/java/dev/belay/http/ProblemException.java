@@ -1,11 +1,11 @@
 package dev.belay.http;
 
-/** Carries a problem from where it is noticed to the one place that answers with it. */
+/** Aborts the handling of an API request, so that the client receives the given {@link Problem}. */
 public final class ProblemException extends RuntimeException {
     private final transient Problem problem;
 
     public ProblemException(Problem problem) {
-        // No stack trace: these are answers to wrong requests, not faults of ours.
+        // Omit the stack trace, because this exception is an expected error response, not a bug.
         super(problem.detail(), null, false, false);
         this.problem = problem;
     }

@@ -10,8 +10,8 @@ import java.util.OptionalLong;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
- * A request's query parameters. Unknown ones are refused: a misspelt {@code kill} must not stop
- * gently.
+ * A request's query parameters. {@link #of} rejects unknown parameters, so that a typo is not
+ * silently ignored. Handlers that take no parameters call {@link #of} only for this check.
  */
 public record QueryParameters(Map<String, List<String>> values) {
     public static QueryParameters of(HttpRequest request, String... allowed) {
@@ -37,7 +37,7 @@ public record QueryParameters(Map<String, List<String>> values) {
     public boolean flag(String name, boolean defaultValue) {
         var value = text(name);
         return switch (value.orElse(Boolean.toString(defaultValue))) {
-            // "?kill" alone means true, as in "?kill=true".
+            // A parameter without a value is true: "?kill" means "?kill=true".
             case "true", "" -> true;
             case "false" -> false;
             case String other ->
@@ -48,7 +48,7 @@ public record QueryParameters(Map<String, List<String>> values) {
         };
     }
 
-    /** Reads a parameter that has to be there. */
+    /** Reads a required enum parameter. */
     public <E extends Enum<E>> E choice(String name, EnumChoice<E> choice) {
         var example = "For example: ?%s=%s".formatted(name, choice.example());
         var value =

@@ -9,8 +9,8 @@ import org.apache.pekko.stream.javadsl.Flow;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * Ends an answer that would never end by itself, when whoever asked for it is not let in any more:
- * an account is taken away, or a login is over.
+ * Terminates unbounded streaming responses when the caller's credentials become invalid, for
+ * example because the account was removed or the session expired.
  */
 public final class Reauthentication {
     private static final AttributeKey<BooleanSupplier> KEY =
@@ -20,14 +20,12 @@ public final class Reauthentication {
 
     private Reauthentication() {}
 
-    /**
-     * @param check whether they would be let in now
-     */
+    /** Attaches a check that returns whether the request's credentials are still valid. */
     public static HttpRequest attachCheck(HttpRequest request, BooleanSupplier check) {
         return request.addAttribute(KEY, check);
     }
 
-    /** Lets everything through, until they are not let in any more. */
+    /** Returns a pass-through flow that completes when the request's credentials become invalid. */
     public static <T> Flow<T, T, NotUsed> whileAuthenticated(HttpRequest request) {
         var check = request.getAttribute(KEY).orElse(() -> true);
         var untilRejected =
@@ -37,7 +35,7 @@ public final class Reauthentication {
         return Flow.<T>create().merge(untilRejected, true);
     }
 
-    /** Whether the sender would be let in now. */
+    /** Returns whether the request's credentials are currently valid. */
     public static boolean isAuthenticated(HttpRequest request) {
         return request.getAttribute(KEY).filter(BooleanSupplier::getAsBoolean).isPresent();
     }

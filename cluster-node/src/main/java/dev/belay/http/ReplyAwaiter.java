@@ -13,15 +13,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries wishes to entities, and says honestly when it does not know what became of one. Blocks.
+ * Waits for the cluster's reply to an API request, and converts refusals into API problems. If a
+ * change gets no reply, its outcome is reported as unknown, because it may still have taken effect.
+ * Waiting blocks the calling thread.
  */
 public record ReplyAwaiter(Duration timeout) {
     private static final Logger log = LoggerFactory.getLogger(ReplyAwaiter.class);
 
     /**
-     * @param description it is, for the log
-     * @param statusPath where to see whether it was carried out
-     * @param retryAdvice what a repeat would do, and {@code safeToRetry} whether it may simply be repeated
+     * Describes a request in log and error messages.
+     * @param statusPath where a client can check whether the request took effect
+     * @param retryAdvice explains the effect of a retry
+     * @param safeToRetry whether a client may retry without checking first
      */
     public record RequestInfo(String description, String statusPath, String retryAdvice, boolean safeToRetry) {
         public static RequestInfo idempotent(String description, String statusPath) {
@@ -50,11 +53,10 @@ public record ReplyAwaiter(Duration timeout) {
     }
 
     /**
-     * The same, for a wish whose success can be seen. If no answer came within a third of the
-     * patience, the VM's state is looked at instead. The wish is not sent again, as somebody may
-     * have wished otherwise since.
-     *
-     * @param stateIfApplied tells what holds now, if that is what the wish was for
+     * Waits for the reply to a request. If no reply arrives within a third of the timeout, this
+     * method also checks whether the request has already taken effect. The request is never resent,
+     * because a duplicate could override a later request.
+     * @param stateIfApplied returns the current state if the request's effect is visible in it
      */
     public <S> S await(
             RequestInfo request,
@@ -66,7 +68,8 @@ public record ReplyAwaiter(Duration timeout) {
         CompletableFuture.delayedExecutor(oneThirdMillis, TimeUnit.MILLISECONDS)
                 .execute(() -> {
                     if (!reply.isDone()) {
-                        // The rest counts from here: on a busy machine this moment may come late.
+                        // Start the remaining timeout only now, because this callback may run late
+                        // on a busy machine.
                         reply.orTimeout(2 * oneThirdMillis, TimeUnit.MILLISECONDS);
                         stateIfApplied.get()
                                 .thenAccept(observed ->
@@ -77,7 +80,7 @@ public record ReplyAwaiter(Duration timeout) {
         return logAndUnwrap(request, () -> Handlers.await(reply), toProblem);
     }
 
-    /** What was asked for, or the problem that says why not. */
+    /** Returns the reply's result, or throws the problem that corresponds to the refusal. */
     public static <S> S getOrThrow(Reply<S> outcome, Function<Reply.Refused<S>, Problem> toProblem) {
         return switch (outcome) {
             case Reply.Done<S>(var state) -> state;
@@ -89,7 +92,7 @@ public record ReplyAwaiter(Duration timeout) {
         return Handlers.await(stage, timeout);
     }
 
-    /** Like {@link #awaitWithTimeout}, but reports every failure as {@code not-answering}. */
+    /** Waits for a reply, and reports every failure as a {@code not-answering} problem. */
     public <T> T awaitOrNotResponding(CompletionStage<T> pendingReply) {
         try {
             return awaitWithTimeout(pendingReply);
@@ -111,20 +114,24 @@ public record ReplyAwaiter(Duration timeout) {
         return message.endsWith(".") ? message : message + ".";
     }
 
-    /** Answers every refusal as a conflict. */
+    /** Returns a function that maps every refusal to a conflict. */
     public static <S> Function<Reply.Refused<S>, Problem> asConflict(String hint) {
         return asConflict("", hint);
     }
 
     /**
-     * @param suffix follows the reason, and says what did not happen
+     * Returns a function that maps every refusal to a conflict.
+     * @param suffix text appended to the reason, such as " Nothing was changed."
      */
     public static <S> Function<Reply.Refused<S>, Problem> asConflict(String suffix, String hint) {
         return refusal ->
                 new Problem(Problem.Code.CONFLICT, asSentence(refusal.message()) + suffix, hint);
     }
 
-    /** Answers a refusal by its reason; {@code notFound} is the code for a missing subject. */
+    /**
+     * Returns a function that maps a refusal to the problem code for its reason.
+     * @param notFound the code to use if the request's target does not exist
+     */
     public static <S> Function<Reply.Refused<S>, Problem> mapByReason(
             Problem.Code notFound, String hint) {
         return refusal ->

@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 import org.apache.pekko.http.javadsl.model.ContentType;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 
-/** What a request's body says, or the problem that says what is wrong with it. */
+/** Parses JSON and YAML request bodies. Invalid input causes a {@link ProblemException}. */
 public final class RequestBody {
     private static final List<String> YAML_MEDIA_TYPES =
             List.of("application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml");
@@ -22,9 +22,8 @@ public final class RequestBody {
     private RequestBody() {}
 
     /**
-     * Reads an object's fields; others than those that {@code reader} asks for are refused.
-     *
-     * @param expectedFields the fields, for people
+     * Parses the body as an object, and rejects any field that {@code reader} does not read.
+     * @param expectedFields a description of the fields, for error messages
      */
     public static <T> T read(HttpEntity.Strict body, String expectedFields, Function<FieldReader, T> reader) {
         var expectedContent = "an object with " + expectedFields;

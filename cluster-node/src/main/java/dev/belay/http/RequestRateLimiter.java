@@ -4,10 +4,8 @@ import java.time.Duration;
 import java.util.function.LongSupplier;
 
 /**
- * Limits how many requests a node answers, so that nobody's loop takes its processor from more
- * important work. Thread-safe.
- *
- * <p>A bucket that leaks: each request takes a part of it, and each moment gives some back.
+ * A token bucket that limits the rate of requests, so that a client in a tight loop cannot starve
+ * more important work. This class is thread-safe.
  */
 public final class RequestRateLimiter {
     private static final double NANOS_PER_SECOND = Duration.ofSeconds(1).toNanos();
@@ -17,9 +15,7 @@ public final class RequestRateLimiter {
     private double availablePermits;
     private long lastRefillNanos;
 
-    /**
-     * @param nanoClock in nanoseconds; never jumps
-     */
+    /** Creates a limiter with a full bucket. The clock must be monotonic. */
     public RequestRateLimiter(ApiLimits.Rate limit, LongSupplier nanoClock) {
         this.limit = limit;
         this.nanoClock = nanoClock;

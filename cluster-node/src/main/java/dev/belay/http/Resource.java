@@ -1,7 +1,9 @@
 package dev.belay.http;
 
-/** A group of handlers. */
+/** A group of related HTTP API handlers. */
 public interface Resource {
-    /** Adds each handler under its {@code operationId} in {@code openapi.yaml}. */
+    /**
+     * Registers each handler, using the {@code operationId} from {@code openapi.yaml} as its key.
+     */
     void register(RouteTable routes);
 }

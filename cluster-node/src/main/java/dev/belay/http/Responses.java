@@ -14,7 +14,7 @@ import org.apache.pekko.http.javadsl.model.headers.RawHeader;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
-/** The kinds of answer. */
+/** Factory methods for the API's HTTP responses. */
 public final class Responses {
     private static final ContentType PROBLEM_JSON =
             MediaTypes.applicationWithFixedCharset("problem+json", HttpCharsets.UTF_8)
@@ -28,7 +28,10 @@ public final class Responses {
 
     private Responses() {}
 
-    /** Says whether the answer is how things are, or only what this node last knew of them. */
+    /**
+     * Returns the {@code Belay-Current} header. A value of false warns the client that the response
+     * may be stale.
+     */
     public static HttpHeader currentHeader(boolean isCurrent) {
         return RawHeader.create("Belay-Current", String.valueOf(isCurrent));
     }
@@ -57,7 +60,7 @@ public final class Responses {
                 .withEntity(HttpEntities.create(type, ByteString.fromString(text)));
     }
 
-    /** Streams the progress of long work, one JSON object per line. */
+    /** Streams the progress of a long-running operation, one JSON object per line. */
     public static HttpResponse progress(Source<ProgressLine, ?> updates) {
         var lines = updates.map(ProgressChannel::encode);
         return HttpResponse.create().withEntity(HttpEntities.createChunked(NDJSON, lines));

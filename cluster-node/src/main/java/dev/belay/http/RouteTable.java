@@ -26,15 +26,18 @@ import org.apache.pekko.http.javadsl.server.Rejections;
 import org.apache.pekko.http.javadsl.server.Route;
 
 /**
- * All routes of the API. {@code openapi.yaml} gives each one its method, path and {@code x-role},
- * and a {@link Resource} gives it a handler. A node does not start unless the two match, so no
- * route is undocumented or unprotected.
+ * All routes of the API. {@code openapi.yaml} defines each route's method, path and required role
+ * ({@code x-role}), and a {@link Resource} supplies the handler. A node starts only if operations
+ * and handlers match one to one, so no route is undocumented or unprotected.
  */
 public final class RouteTable extends AllDirectives {
     private static final String BASE_PATH = "/api/v1";
     private static final String PUBLIC_ROLE = "anybody";
 
-    /** A change here is the caller's own, or is checked against their VMs. */
+    /**
+     * Changes to these resources affect only the caller, or are checked against the VMs that the
+     * caller may access.
+     */
     private static final Set<String> CALLER_SCOPED_RESOURCES = Set.of("vms", "session", "tasks");
 
     private static final List<Operation> OPERATIONS = loadOperations();
@@ -46,10 +49,9 @@ public final class RouteTable extends AllDirectives {
 
     /**
      * One operation of the OpenAPI document.
-     *
-     * @param path its parts; one in braces stands for any name
-     * @param role the least that may call it; empty: anybody may, also a stranger
-     * @param isVmScoped whether the path names the VM that it is about
+     * @param path the path segments; a segment in braces matches any value
+     * @param role the minimum role required; empty if no authentication is required
+     * @param isVmScoped whether the path contains the name of the target VM
      */
     public record Operation(
             String id,
@@ -69,7 +71,6 @@ public final class RouteTable extends AllDirectives {
             return true;
         }
 
-        /** Whether it changes something that is not of certain VMs. */
         public boolean isClusterWideChange() {
             return !method.equals(HttpMethods.GET) && !CALLER_SCOPED_RESOURCES.contains(path.get(2));
         }
@@ -80,7 +81,9 @@ public final class RouteTable extends AllDirectives {
     }
 
     /**
-     * @throws IllegalStateException if the handlers are not exactly those of the OpenAPI document
+     * Registers the handlers of all resources.
+     * @throws IllegalStateException if the handlers do not match the operations of the OpenAPI
+     * document
      */
     RouteTable(List<Resource> resources) {
         resources.forEach(resource -> resource.register(this));
@@ -106,7 +109,8 @@ public final class RouteTable extends AllDirectives {
                 operationId,
                 request -> {
                     Supplier<HttpResponse> work = () -> handler.apply(request);
-                    // An upload can take hours, and has a limit of its own.
+                    // Uploads bypass the group's concurrency limit, because they can take hours and
+                    // are limited separately.
                     var response =
                             operationId.equals(HttpApi.UPLOAD_OPERATION_ID)
                                     ? Handlers.start(work)
@@ -116,24 +120,32 @@ public final class RouteTable extends AllDirectives {
                 });
     }
 
-    /** Adds a handler that never blocks, and that must answer however busy the others are. */
+    /**
+     * Adds a handler that runs immediately, even if all handler groups are busy. The handler must
+     * not block.
+     */
     public void onImmediate(String operationId, Function<HttpRequest, HttpResponse> handler) {
         onStream(operationId, request -> complete(handler.apply(request)));
     }
 
-    /** Adds a handler that gets the {@code {name}} in the path. */
+    /** Adds a handler whose first argument is the {@code {name}} path parameter. */
     public void onNamed(String operationId, BiFunction<String, HttpRequest, HttpResponse> handler) {
         on(operationId, request -> handler.apply(nameParameter(request), request));
     }
 
-    /** Adds a handler that negotiates its content type. It must not block. */
+    /**
+     * Adds a handler that returns a route, for example to negotiate the content type. The handler
+     * must not block.
+     */
     public void onStream(String operationId, Function<HttpRequest, Route> handler) {
         if (handlers.put(operation(operationId).id(), handler) != null) {
             throw new IllegalStateException("Operation " + operationId + " has two handlers");
         }
     }
 
-    /** Calls the request's handler, or rejects its path or method. */
+    /**
+     * Calls the request's handler. Rejects the request if no operation matches its path and method.
+     */
     Route dispatch(Optional<Operation> operation, HttpRequest request) {
         var path = request.getUri().getPathString();
         if (path.endsWith("/") || path.contains("//")) {
@@ -207,7 +219,6 @@ public final class RouteTable extends AllDirectives {
                 path.startsWith("/vms/{name}"));
     }
 
-    /** Returns the parameter at the end of a path that has two. */
     public static String lastSegment(HttpRequest request) {
         return path(request).getLast();
     }
@@ -222,7 +233,7 @@ public final class RouteTable extends AllDirectives {
         return List.copyOf(segments);
     }
 
-    /** The name in a path that has one, decoded as the routes have it. */
+    /** Returns the decoded {@code {name}} parameter of the request path. */
     public static String nameParameter(HttpRequest request) {
         return path(request).get(3);
     }

@@ -14,11 +14,11 @@ import javax.crypto.spec.SecretKeySpec;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The word that callers from other machines have to know. */
+/** The secret, shared by all nodes, with which clients on other machines can authenticate. */
 public final class SharedToken {
     private static final Logger LOG = LoggerFactory.getLogger(SharedToken.class);
 
-    /** What may follow "Bearer" in a request's header, and is too long to guess. */
+    /** Matches bearer tokens that are syntactically valid and too long to guess. */
     private static final Pattern TOKEN_PATTERN = Pattern.compile("[A-Za-z0-9._~+/-]{16,}=*");
 
     private static final String MAC_ALGORITHM = "HmacSHA256";
@@ -30,7 +30,9 @@ public final class SharedToken {
     }
 
     /**
-     * @throws IllegalArgumentException there is no token; the message does not repeat what is there
+     * Reads the token from a file.
+     * @throws IllegalArgumentException if the file is missing or contains no valid token; the
+     * message never includes the file's content
      */
     public static SharedToken read(Path file) throws IOException {
         if (!Files.exists(file)) {
@@ -52,10 +54,7 @@ public final class SharedToken {
                         .formatted(file, reason));
     }
 
-    /**
-     * Whether this is the token. The answer takes as long for a wrong word as for the right one, so
-     * that nobody learns from it.
-     */
+    /** Compares the candidate with the token in constant time, to prevent timing attacks. */
     boolean matches(String candidate) {
         return MessageDigest.isEqual(candidate.getBytes(StandardCharsets.UTF_8), secret);
     }

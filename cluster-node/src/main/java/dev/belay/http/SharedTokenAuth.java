@@ -6,9 +6,15 @@ import java.security.MessageDigest;
 import java.util.Map;
 import java.util.Optional;
 
-/** The one token that a node's configuration names, if it does. */
+/**
+ * Authenticates requests against the optional shared token from {@code belay.http.token-file}, and
+ * signs browser sessions with that token.
+ */
 public final class SharedTokenAuth {
-    /** The cookie that a page gets for the token, as its event stream cannot send a header. */
+    /**
+     * Browsers exchange the token for this cookie, because they cannot add headers to an event
+     * stream request.
+     */
     public static final String SESSION_COOKIE = "belay-session";
 
     private static final String BEARER_PREFIX = "Bearer ";
@@ -25,14 +31,14 @@ public final class SharedTokenAuth {
     }
 
     /**
-     * Whether a request has the right token. Then no page of another site sent it: browsers never
-     * add a token by themselves.
+     * Returns whether the {@code Authorization} header contains the shared token. Such a request
+     * cannot be a cross-site forgery, because browsers never add the token automatically.
      */
     public boolean matches(Optional<String> authorization) {
         return bearerToken(authorization).flatMap(presented -> token.filter(configured -> configured.matches(presented))).isPresent();
     }
 
-    /** The word in this header, whatever it is worth. */
+    /** Extracts the bearer token from an {@code Authorization} header, without validating it. */
     public static Optional<String> bearerToken(Optional<String> authorization) {
         return authorization
                 .filter(header -> header.regionMatches(true, 0, BEARER_PREFIX, 0, BEARER_PREFIX.length()))
@@ -44,7 +50,7 @@ public final class SharedTokenAuth {
         return token.map(configured -> session.text() + "." + configured.sign("session " + session.text()));
     }
 
-    /** Returns the session of a correctly signed cookie. It may be expired or revoked. */
+    /** Returns the session of a correctly signed cookie. The session may be expired or revoked. */
     public Optional<TokenSession> verifySession(String cookie) {
         return TokenSession.parse(cookie.split("\\.", 2)[0])
                 .filter(session ->
@@ -57,8 +63,9 @@ public final class SharedTokenAuth {
     }
 
     /**
-     * @param hasCredentials whether the caller sent something that lets nobody in
-     * @param hasAccounts whether people can log in
+     * Returns the problem for an unauthenticated request.
+     * @param hasCredentials whether the client sent invalid credentials, as opposed to none
+     * @param hasAccounts whether the cluster has accounts with which users can log in
      */
     public static Problem unauthorized(boolean hasCredentials, boolean hasAccounts) {
         return hasAccounts

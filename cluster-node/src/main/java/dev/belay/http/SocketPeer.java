@@ -10,11 +10,11 @@ import java.util.OptionalInt;
 import org.apache.pekko.http.javadsl.model.AttributeKey;
 
 /**
- * Who holds the other end of a connection within this machine, as the kernel tells it: so root
- * needs no password here.
+ * Identifies the user at the client end of a local TCP connection, so that root needs no password
+ * on this machine. The user is looked up in the kernel's socket tables.
  *
- * <p>A socket that its owner has closed belongs to nobody, though the kernel shows user 0 for it.
- * So only one that is connected, and has a file, is believed.
+ * <p>The kernel reports UID 0 (root) for any closed socket. An entry is therefore trusted only if
+ * the socket is established and has an inode.
  */
 public final class SocketPeer {
     public static final AttributeKey<SocketPeer> KEY = AttributeKey.create("peer", SocketPeer.class);
@@ -24,7 +24,6 @@ public final class SocketPeer {
     private static final String NO_INODE = "0";
     private static final int ROOT_UID = 0;
 
-    // Columns of these tables.
     private static final int LOCAL_ADDRESS_COLUMN = 1;
     private static final int REMOTE_ADDRESS_COLUMN = 2;
     private static final int STATE_COLUMN = 3;
@@ -35,13 +34,15 @@ public final class SocketPeer {
     private final InetSocketAddress serverAddress;
     private final Path procDirectory;
 
-    /** What was found once stays true: nobody but its owner gives a socket away. */
+    /**
+     * Caching the UID is safe, because another user can get the socket only if its owner passes it
+     * on.
+     */
     private volatile OptionalInt cachedUid = OptionalInt.empty();
 
     /**
-     * @param clientAddress address of the one who has called
-     * @param serverAddress address at which they did
-     * @param procDirectory where the kernel has its tables for this process
+     * Creates the peer of a connection.
+     * @param procDirectory this process's directory in {@code /proc}
      */
     SocketPeer(InetSocketAddress clientAddress, InetSocketAddress serverAddress, Path procDirectory) {
         this.clientAddress = clientAddress;
@@ -49,7 +50,10 @@ public final class SocketPeer {
         this.procDirectory = procDirectory;
     }
 
-    /** Whether it is root, or the user whose process this node is: they rule over it anyway. */
+    /**
+     * Returns whether the client is root or the user that runs this node. Both already have full
+     * control of the node.
+     */
     public boolean isRoot() {
         var uid = uid();
         return uid.isPresent() && (uid.getAsInt() == ROOT_UID || uid.equals(processUid()));
@@ -63,7 +67,7 @@ public final class SocketPeer {
         }
     }
 
-    /** The number of the user who holds the other end; empty: nobody on this machine, any more. */
+    /** Returns the client's UID, or empty if the client is remote or has closed its socket. */
     OptionalInt uid() {
         if (cachedUid.isEmpty() && isLocal()) {
             cachedUid = lookUpUid();
@@ -71,7 +75,10 @@ public final class SocketPeer {
         return cachedUid;
     }
 
-    /** Whoever calls from here has the address that they call, or another one of the loopback. */
+    /**
+     * Returns whether the client may be on this machine: both addresses are equal, or both are
+     * loopback addresses.
+     */
     private boolean isLocal() {
         var from = clientAddress.getAddress();
         var to = serverAddress.getAddress();
@@ -96,15 +103,16 @@ public final class SocketPeer {
                             : OptionalInt.empty();
                 }
             } catch (IOException _) {
-                // A kernel without IPv6 has no such table.
+                // The tcp6 table is missing if the kernel has no IPv6 support.
             }
         }
         return OptionalInt.empty();
     }
 
     /**
-     * An address and port as the table has them: each four bytes as a number of this machine, and
-     * in the wide one IPv4 addresses as a part of IPv6.
+     * Formats an address and port as in the socket tables: hexadecimal, with the address in
+     * little-endian groups of four bytes. The IPv6 table shows IPv4 addresses in their IPv4-mapped
+     * form.
      */
     private static String formatAddress(InetSocketAddress address, boolean isIpv6Table) {
         var bytes = address.getAddress().getAddress();

@@ -22,7 +22,10 @@ import org.apache.pekko.stream.javadsl.Keep;
 import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 
-/** The long operations that were started through this node. Thread-safe. */
+/**
+ * Tracks the long-running operations that were started through this node. This class is
+ * thread-safe.
+ */
 public final class TaskRegistry {
     static final AttributeKey<Materializer> MATERIALIZER =
             AttributeKey.create("materializer", Materializer.class);
@@ -38,8 +41,9 @@ public final class TaskRegistry {
     }
 
     /**
-     * @param operation the ID of the API operation that does such work
-     * @param message its warnings, or why it failed
+     * A long-running operation as the API shows it.
+     * @param operation the ID of the corresponding API operation
+     * @param message the task's warnings, or the reason why it failed
      */
     public record Task(
             long id,
@@ -82,8 +86,9 @@ public final class TaskRegistry {
     }
 
     /**
-     * Streams the progress, or with {@code Prefer: respond-async} answers at once and lets the work
-     * continue without the client.
+     * Tracks an operation and streams its progress to the client. If the request has the header
+     * {@code Prefer: respond-async}, this method responds immediately, and the operation continues
+     * in the background.
      */
     public HttpResponse trackAndRespond(
             HttpRequest request, String title, Optional<VmName> vm, Source<ProgressLine, ?> lines) {
@@ -101,7 +106,10 @@ public final class TaskRegistry {
         return request.getAttribute(MATERIALIZER).orElseThrow();
     }
 
-    /** Returns the same lines. While they flow, they are a task. */
+    /**
+     * Wraps a progress stream. A task is registered when the stream starts, and is updated with
+     * each progress line.
+     */
     public Source<ProgressLine, Task> track(
             String operation, String title, Optional<VmName> vm, Source<ProgressLine, ?> lines) {
         long id = nextId();
@@ -172,8 +180,9 @@ public final class TaskRegistry {
     }
 
     /**
-     * Chains two operations: the second replaces the first one's last line. If it cannot begin,
-     * that is the error. The function may block.
+     * Runs two operations in sequence, as one progress stream. When the first succeeds, its final
+     * line is passed to {@code startSecond} instead of being emitted. That function may block. If
+     * it throws, the stream ends with an error line.
      */
     public static Source<ProgressLine, ?> chain(
             Source<ProgressLine, ?> first, Function<ProgressLine, Source<ProgressLine, ?>> startSecond) {

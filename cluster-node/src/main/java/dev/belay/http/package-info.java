@@ -1,4 +1,7 @@
-/** The HTTP server, its route table and its error responses. The handlers are in the features. */
+/**
+ * The HTTP server, its route table and its error responses. The request handlers are in the {@code
+ * feature} packages.
+ */
 @NullMarked
 package dev.belay.http;
 

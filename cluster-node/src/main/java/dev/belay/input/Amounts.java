@@ -6,19 +6,22 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * Numbers and sizes as people write them. Separators of thousands differ too much to be guessed.
+ * Parses numbers and sizes from user input. Locale-specific thousands separators are rejected,
+ * because they are ambiguous.
  */
 public final class Amounts {
     public static final int MAX_DISK_MIB = 64 * 1024 * 1024;
 
-    /** Zeros in front mean nothing; spreadsheets add {@code .0}. */
+    /**
+     * Leading zeros are allowed and do not mean octal. A trailing {@code .0} is allowed because
+     * spreadsheets append it.
+     */
     private static final Pattern INTEGER = Pattern.compile("([+-]?[0-9]+(?:_[0-9]+)*)(?:\\.0)?");
 
     private static final Pattern SIZE =
             Pattern.compile("([0-9]+(?:\\.[0-9]{1,2})?) ?([KMGT])(?:I?B?)?");
     private static final String UNITS = "KMGT";
 
-    /** A longer text is no number that anybody means. */
     private static final int MAX_NUMBER_LENGTH = 40;
 
     public static final String TIME_OF_DAY_REGEX = "([01]?[0-9]|2[0-3]):[0-5][0-9]";
@@ -35,8 +38,8 @@ public final class Amounts {
     }
 
     /**
-     * A size in MiB, written with a unit or without. As for QEMU, {@code 2G}, {@code 2GB} and
-     * {@code 2GiB} are one.
+     * Parses a size and returns it in MiB. A number without a unit is in MiB. As in QEMU, units are
+     * binary, so {@code 2G}, {@code 2GB} and {@code 2GiB} are equal.
      */
     static Optional<BigDecimal> parseMebibytes(String text) {
         var matcher = SIZE.matcher(text.strip().toUpperCase(Locale.ROOT));

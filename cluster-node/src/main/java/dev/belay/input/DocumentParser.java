@@ -12,14 +12,18 @@ import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** The trees in a text: one of JSON, one or several of YAML. */
+/**
+ * Parses JSON or YAML user input into {@link JsonNode} trees. JSON input holds one document, while
+ * YAML input may hold several.
+ */
 public final class DocumentParser {
     private static final JsonMapper JSON =
             Mappers.builder()
                     .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
                     .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                     .disable(StreamReadFeature.INCLUDE_SOURCE_IN_LOCATION)
-                    // Editors leave these behind, and there is only one way to read them.
+                    // Trailing commas and comments are common in hand-edited files, and are
+                    // unambiguous.
                     .enable(JsonReadFeature.ALLOW_TRAILING_COMMA)
                     .enable(JsonReadFeature.ALLOW_JAVA_COMMENTS)
                     .build();
@@ -33,7 +37,7 @@ public final class DocumentParser {
 
     private DocumentParser() {}
 
-    /** Returns at least one document. */
+    /** Parses the text. The result has at least one document. */
     public static List<JsonNode> read(String text, Syntax syntax) throws UnreadableInputException {
         var trimmed = text.stripLeading();
         if (trimmed.isEmpty()) {
@@ -43,7 +47,8 @@ public final class DocumentParser {
             throw new UnreadableInputException(
                     "XML (such as a libvirt domain) is not supported; use YAML or JSON");
         }
-        // All of JSON is YAML, but for its tabs and comments.
+        // If supposed YAML looks like JSON, try the JSON parser first, because the YAML parser
+        // rejects tabs and JSON comments.
         if (syntax == Syntax.JSON || trimmed.matches("(?s)[{\\[/].*")) {
             try {
                 return List.of(JSON.readTree(text));
@@ -73,7 +78,10 @@ public final class DocumentParser {
                         : " (line %d, column %d)".formatted(location.getLineNr(), location.getColumnNr()));
     }
 
-    /** Reads a text that must be one object; {@code expectedFields} names its fields in errors. */
+    /**
+     * Parses text that must contain exactly one object.
+     * @param expectedFields a description of the expected fields, for error messages
+     */
     public static JsonNode readObject(String text, Syntax syntax, String expectedFields) throws UnreadableInputException {
         var documents = read(text, syntax);
         if (documents.size() != 1) {
@@ -82,7 +90,10 @@ public final class DocumentParser {
         return requireObject(documents.getFirst(), expectedFields);
     }
 
-    /** Returns the node if it is an object, and not another product's file. */
+    /**
+     * Returns the node. Throws if the node is not an object, or if it looks like another product's
+     * configuration file.
+     */
     public static JsonNode requireObject(JsonNode node, String expectedFields) throws UnreadableInputException {
         if (!node.isObject()) {
             throw new UnreadableInputException(
@@ -95,7 +106,7 @@ public final class DocumentParser {
         return node;
     }
 
-    /** What a value is, in words. It makes no difference whether a number has quotes. */
+    /** Describes a value for an error message. A quoted number is described as a number. */
     public static String describeValue(JsonNode node) {
         var text = FieldReader.toDisplayText(node.asText());
         return switch (node.getNodeType()) {

@@ -14,7 +14,10 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** The words of which a user may choose one, in capitals or not. */
+/**
+ * The enum constants that a user may choose from. Parsing ignores case and treats hyphens as
+ * underscores.
+ */
 public record EnumChoice<E extends Enum<E>>(List<E> options) {
     public static final EnumChoice<ProtectionLevel> LEVEL = new EnumChoice<>(List.of(ProtectionLevel.values()));
     public static final EnumChoice<OnPowerOff> ON_POWER_OFF =

@@ -10,11 +10,14 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** What other products call a field, so that whoever comes from there is told its name here. */
+/**
+ * Maps the field names of other products to Belay's, so that the error for an unknown field can
+ * suggest a replacement.
+ */
 final class FieldAliases {
     /**
-     * Our fields by other products' words, for each object that has them. The words have only
-     * letters, in lower case.
+     * For each section, maps an alias to Belay's field name. Aliases consist of lowercase letters
+     * only.
      */
     private static final Map<Section, Map<String, String>> ALIASES =
             Map.of(
@@ -49,7 +52,10 @@ final class FieldAliases {
                     Section.OTHER,
                     Map.of());
 
-    /** Advice for fields that have no direct equivalent, by a field that identifies the object. */
+    /**
+     * Advice for aliases that have no direct equivalent in Belay. The outer key selects the kind of
+     * object by one of its valid fields; for example, "bridge" selects NICs.
+     */
     private static final Map<String, Map<String, String>> ADVICE =
             Map.of(
                     "bridge",
@@ -71,10 +77,13 @@ final class FieldAliases {
 
     private static final long KIB = 1024;
 
-    /** No VM has so many MiB of memory. */
+    /** A memory size this large cannot be in MiB, so it is probably in bytes. */
     private static final long LIKELY_BYTES_THRESHOLD = KIB * KIB * KIB;
 
-    /** Hardly a VM has so many MiB of memory, and nearly each has more KiB. */
+    /**
+     * A memory size this large is probably in KiB: it would be 512 GiB if read as MiB, but is only
+     * 512 MiB if read as KiB.
+     */
     private static final long LIKELY_KIB_THRESHOLD = KIB * KIB / 2;
 
     private FieldAliases() {}
@@ -95,9 +104,8 @@ final class FieldAliases {
     }
 
     /**
-     * Our field that was meant. It may also be our own word in another spelling.
-     *
-     * @param object that has their word
+     * Returns the Belay field for an alias, or for a name that differs only in case or punctuation.
+     * @param object the object that contains the unknown field
      */
     static Optional<String> findIntendedField(
             Section section, String alias, Iterable<String> knownFields, JsonNode object) {
@@ -111,7 +119,7 @@ final class FieldAliases {
                 .map(field -> field.equals("path") && isCreatedByBelay(object) ? "image" : field);
     }
 
-    /** Returns the fault for an unknown field about which there is advice. */
+    /** Returns an error message with advice on the unknown field; empty if there is no advice. */
     static Optional<String> advice(String alias, Set<String> knownFields) {
         return knownFields.stream()
                 .flatMap(field ->
@@ -120,12 +128,15 @@ final class FieldAliases {
                 .map("unknown field; "::concat);
     }
 
-    /** Whether a disk is one that Belay makes: its file is what it begins as. */
+    /**
+     * A disk that Belay creates has no {@code path}, so a file can only be meant as its initial
+     * {@code image}.
+     */
     private static boolean isCreatedByBelay(JsonNode disk) {
         return EnumChoice.DISK_KIND.parse(disk.path("kind").asText()).filter(DiskKind::isMade).isPresent();
     }
 
-    /** Says how a field is written here, with the value that was given if that is plain. */
+    /** Suggests how to write the field in Belay, including the given value if it is a scalar. */
     static String suggestReplacement(Section section, String field, String alias, JsonNode object) {
         var value = object.path(alias);
         var text = value.isValueNode() ? FieldReader.toDisplayText(value.asText()) : "";
@@ -152,7 +163,10 @@ final class FieldAliases {
         return "use cdroms: [{name: install, image: %s}]".formatted(file);
     }
 
-    /** What to write in place of a text where a list or an object should be; may be empty. */
+    /**
+     * Suggests a correction when the user wrote a string instead of a list or object.
+     * @return a suffix for the error message; an empty string if there is no suggestion
+     */
     static String wrongTypeHint(String path, String field, JsonNode value) {
         var typo = value.isTextual() ? YamlTypos.diagnoseToken(value.asText()) : Optional.<String>empty();
         if (!value.isTextual() || !path.isEmpty() || typo.isPresent()) {
@@ -182,7 +196,7 @@ final class FieldAliases {
                 .map("nics: [{bridge: %s}]"::formatted);
     }
 
-    /** Others count sockets, the cores of each, and sometimes the threads of each core. */
+    /** Multiplies the sockets, cores and threads that other products specify separately. */
     private static String cpuCount(JsonNode object, String text) {
         var factors =
                 Stream.of("sockets", "cores", "threads")
@@ -195,8 +209,8 @@ final class FieldAliases {
     }
 
     /**
-     * Others write bytes, or KiB as libvirt does, and do not say so. A number that would be
-     * hundreds of GiB is taken for one of these.
+     * Suggests a size in MiB. An implausibly large number is assumed to be in bytes or KiB, which
+     * are the default units of other products.
      */
     private static String suggestSize(String field, String alias, String text) {
         var number = Amounts.parseInteger(text).map(BigDecimal::longValue).orElse(0L);

@@ -12,8 +12,9 @@ import java.util.Set;
 import java.util.function.Function;
 
 /**
- * The fields of one object, read by name and strictly by type. Faults go to a list, and a
- * placeholder comes back, so that reading goes on. Null counts as absent.
+ * Reads the fields of one JSON or YAML object by name, with strict type checks. Reading an invalid
+ * field does not throw: it records an error and returns a placeholder, so that one pass finds all
+ * errors. A null value counts as absent.
  */
 public final class FieldReader {
     private final JsonNode node;
@@ -72,7 +73,6 @@ public final class FieldReader {
                 : "remove the character U+%04X".formatted(controlChar);
     }
 
-    /** A text of any number of lines. */
     public Optional<String> multilineText(String field, int maxLength) {
         return get(field)
                 .filter(value -> {
@@ -101,7 +101,10 @@ public final class FieldReader {
                 .findFirst();
     }
 
-    /** A text that must have a certain form; {@code expected} says which, for people. */
+    /**
+     * Reads text that must pass a validator.
+     * @param expected describes the valid format in the error message
+     */
     public Optional<String> text(
             String field, int maxLength, String expected, Function<String, Boolean> validator) {
         return text(field, maxLength)
@@ -115,8 +118,8 @@ public final class FieldReader {
     }
 
     /**
-     * The value, or an empty text if there is none. Then a fault was told, here or when it was
-     * read.
+     * Unwraps the value of a required field, and records an error if the field is missing. Returns
+     * an empty string if the field is missing or invalid.
      */
     public String required(String field, Optional<String> value, String expected) {
         if (value.isEmpty() && get(field).isEmpty()) {
@@ -130,7 +133,7 @@ public final class FieldReader {
         return number(field, min, max, defaultValue, expected, Amounts::parseInteger);
     }
 
-    /** A size, written with a unit or in MiB. */
+    /** Reads a size such as {@code 2G} and returns it in MiB. A number without a unit is in MiB. */
     public int mebibytes(String field, int min, int max, Optional<Integer> defaultValue) {
         var expected = "a whole number from %d to %d, or a size like 2G".formatted(min, max);
         return number(field, min, max, defaultValue, expected, Amounts::parseMebibytes);
@@ -161,12 +164,11 @@ public final class FieldReader {
         return number.map(BigDecimal::intValueExact).orElse(min);
     }
 
-    /** Reads a flag that has no default. */
     public Optional<Boolean> flag(String field) {
         return has(field) ? Optional.of(flag(field, false)) : Optional.empty();
     }
 
-    /** True or false, as YAML writes them or as people do. */
+    /** Reads a flag written as true/false, yes/no or on/off. */
     public boolean flag(String field, boolean defaultValue) {
         return text(field, 100)
                 .map(text ->
@@ -198,7 +200,7 @@ public final class FieldReader {
                 });
     }
 
-    /** A list, each element with its own path. */
+    /** Reads a list. An element is skipped if {@code elementReader} returns empty for it. */
     public <T> List<T> list(String field, int maxEntries, Function<Element, Optional<T>> elementReader) {
         var value = get(field);
         if (value.isEmpty()) {
@@ -227,7 +229,7 @@ public final class FieldReader {
         return values;
     }
 
-    /** Reads a list for which a single value may stand. */
+    /** Reads a list, treating a single value as a list of one element. */
     public <T> List<T> oneOrMore(String field, int maxEntries, Function<Element, Optional<T>> elementReader) {
         return get(field)
                 .filter(JsonNode::isValueNode)
@@ -239,15 +241,21 @@ public final class FieldReader {
         return get(field).filter(value -> "".equals(value.textValue())).isPresent();
     }
 
-    /** Whether a list is missing or has no elements. */
+    /** Returns whether a list is missing or has no elements. */
     public boolean isEmptyList(String field) {
         return node.path(field).isEmpty();
     }
 
-    /** An element of one of this object's lists. */
+    /**
+     * An element of a list field.
+     * @param field the element's name in error messages, such as {@code disks[0]}
+     */
     public record Element(JsonNode node, int index, String field) {}
 
-    /** The fields of an element; empty, and a fault, when it is no object. */
+    /**
+     * Returns a reader for a list element. If the element is not an object, adds an error and
+     * returns empty.
+     */
     public Optional<FieldReader> object(Element element) {
         return object(element.field(), element.node());
     }
@@ -268,7 +276,7 @@ public final class FieldReader {
         return Optional.empty();
     }
 
-    /** Whether something is wrong with a field, or with an element of its list. */
+    /** Returns whether an error was recorded for the field or for any of its list elements. */
     public boolean hasError(String field) {
         return errors.stream()
                 .map(FieldError::field)
@@ -279,17 +287,15 @@ public final class FieldReader {
         return get(field).isPresent();
     }
 
-    /** Names every field that nobody asked for. Call last. */
+    /** Adds an error for every field that has not been read. Call this after reading all fields. */
     public void rejectUnknownFields() {
         rejectUnknownFields(Set.of());
     }
 
-    /**
-     * @param ignoredFields other fields that are unknown, too, but do no harm
-     */
+    /** Adds an error for every field that has not been read, except for the ignored fields. */
     public void rejectUnknownFields(Set<String> ignoredFields) {
         var section = FieldAliases.Section.of(path);
-        // This is told once for all unknown fields, and for all objects of this kind.
+        // The valid fields are listed only in the first error for each kind of object.
         var validFieldsHint = "; valid fields: " + String.join(", ", knownFields);
         for (var property : node.properties()) {
             var name = property.getKey();
@@ -304,7 +310,8 @@ public final class FieldReader {
             var intendedField = FieldAliases.findIntendedField(section, name, knownFields, node).filter(knownFields::contains);
             if (intendedField.isPresent()) {
                 if (!has(intendedField.get())) {
-                    // That it is missing was told before, and is the same fault.
+                    // The intended field may have been reported as missing. Remove that error,
+                    // because this one explains the cause.
                     errors.removeIf(error -> isMissingFieldError(error, intendedField.get()));
                 }
                 addError(

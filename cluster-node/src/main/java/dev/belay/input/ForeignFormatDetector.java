@@ -6,11 +6,12 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Recognises files of other products, and VMs that lie one level too deep. To call each of their
- * fields unknown would name everything but the cause.
+ * Detects two mistakes in input that should be a VM specification: the file is meant for another
+ * product, or the specification is nested under an extra key. Reporting every field as unknown
+ * would hide these causes.
  */
 public final class ForeignFormatDetector {
-    /** By the fields that only that product's files have together. */
+    /** Product names, keyed by a combination of fields that is unique to the product. */
     private static final Map<List<String>, String> PRODUCTS =
             Map.of(
                     List.of("apiVersion", "kind"), "Kubernetes",
@@ -18,17 +19,18 @@ public final class ForeignFormatDetector {
                     List.of("config", "devices"), "Incus",
                     List.of("domain"), "libvirt");
 
-    /** As {@code qm config} prints them. */
+    /** Matches the device keys in the output of {@code qm config}. */
     private static final String PROXMOX_DEVICE_KEY = "(scsi|virtio|sata|ide|net)[0-9]";
 
     private ForeignFormatDetector() {}
 
-    /** Explains why an object is not a VM specification; empty if it may be one. */
+    /** Returns a description of the mistake; empty if none is detected. */
     public static Optional<String> diagnose(JsonNode node) {
         var product =
                 PRODUCTS.entrySet().stream()
                         .filter(entry -> entry.getKey().stream().allMatch(node::has))
-                        // An adoption request has only the domain's name there.
+                        // Belay's own request to adopt a libvirt VM also has a "domain" field, but
+                        // with a string value.
                         .filter(_ -> !node.path("domain").isTextual())
                         .map(Map.Entry::getValue)
                         .findFirst()

@@ -4,7 +4,8 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * Characters that look like a blank or like nothing, as web pages and word processors have them.
+ * Detects Unicode spaces and invisible characters, which are often pasted from web pages and word
+ * processors.
  */
 final class InvisibleCharacters {
     private static final String SPACE_RANGES = "\u00A0\u1680\u2000-\u200A\u202F\u205F\u3000";
@@ -12,8 +13,8 @@ final class InvisibleCharacters {
     private static final Pattern UNICODE_SPACE = Pattern.compile("[" + SPACE_RANGES + "]");
 
     /**
-     * Persian, the scripts of India and emoji need joiners, and Japanese has a wide blank: between
-     * letters like theirs these belong to the text.
+     * Zero-width joiners and non-joiners are normal in Persian, Indic scripts and emoji, as is the
+     * wide space in Japanese. They are accepted if both neighbors are non-ASCII characters.
      */
     private static final String ALLOWED_WITHIN_NON_ASCII = "\u200C\u200D\u3000";
 
@@ -22,19 +23,21 @@ final class InvisibleCharacters {
                     "[%1$s\u00AD\u200B-\u200F\u2028-\u202E\u2060-\u2064\uFEFF&&[^%2$s]]|(?<![^\\x00-\\x7F])[%2$s]|[%2$s](?![^\\x00-\\x7F])"
                             .formatted(SPACE_RANGES, ALLOWED_WITHIN_NON_ASCII));
 
-    /** What is in quotes is meant, and nobody reads a comment. */
+    /**
+     * Invisible characters are assumed to be intentional in quotes, and are harmless in comments.
+     */
     private static final Pattern QUOTED_OR_COMMENT =
             Pattern.compile("(?m)\"[^\"\\n]*\"|'[^'\\n]*'|(?<![^\\s])#.*$");
 
     private InvisibleCharacters() {}
 
-    /** The first of these characters in a text, or an empty text. */
+    /** Returns the first invisible character in the text, or an empty string. */
     static String findFirst(String text) {
         var matcher = INVISIBLE.matcher(text);
         return matcher.find() ? matcher.group() : "";
     }
 
-    /** Says in words where in YAML the first of them is that may do harm. */
+    /** Returns an error message for the first invisible character outside quotes and comments. */
     static Optional<String> describeFirstInYaml(String yaml) {
         var masked = QUOTED_OR_COMMENT.matcher(yaml).replaceAll(match -> " ".repeat(match.group().length()));
         var matcher = INVISIBLE.matcher(masked);
@@ -53,7 +56,7 @@ final class InvisibleCharacters {
                                 : "remove it");
     }
 
-    /** The text with a name in place of each of them, so that it can be seen. */
+    /** Replaces each invisible character with its name. */
     static String makeVisible(String text) {
         return INVISIBLE.matcher(text).replaceAll(match -> "<" + describe(match.group()) + ">");
     }

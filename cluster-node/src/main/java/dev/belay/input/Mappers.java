@@ -15,9 +15,15 @@ import java.util.Arrays;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** The source of all JSON mappers, so that each one uses the wire names of record components. */
+/**
+ * Creates all JSON mappers, so that every mapper honors {@code WireName}, the annotation that sets
+ * the serialized name of a record component.
+ */
 public final class Mappers {
-    /** Has Jackson's default settings. It is shared, so never reconfigure it. */
+    /**
+     * A mapper with Jackson's default settings, except for naming. It is shared, so never
+     * reconfigure it.
+     */
     public static final ObjectMapper PLAIN = builder().build();
 
     private Mappers() {}
@@ -26,7 +32,10 @@ public final class Mappers {
         return JsonMapper.builder().propertyNamingStrategy(new WireNaming());
     }
 
-    /** Starts a mapper that supports {@code Optional} and ignores methods that look like getters. */
+    /**
+     * Returns a builder for a mapper that supports {@code Optional} and ignores getter-like
+     * methods.
+     */
     public static JsonMapper.Builder componentsOnly() {
         return builder()
                 .addModule(new Jdk8Module())

@@ -9,20 +9,18 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** MAC and IP addresses of network cards. */
+/** Parses, validates and generates the MAC and IP addresses of NICs. */
 public final class NicAddresses {
     public static final String MAC_FORMAT_DESCRIPTION =
             "a unicast MAC address like 52:54:00:12:34:56 (six hex bytes, the first one even)";
 
     private static final Pattern UNICAST_MAC = Pattern.compile("[0-9a-f][02468ace](:[0-9a-f]{2}){5}");
 
-    /**
-     * Other ways in which systems, labels and switches write a MAC address: 52-54-0-12-34-56,
-     * 5254.0012.3456, 525400123456.
-     */
+    /** Matches a notation such as 52-54-0-12-34-56. */
     private static final Pattern SEPARATED_OCTETS =
             Pattern.compile("[0-9a-f]{1,2}([:-])[0-9a-f]{1,2}(\\1[0-9a-f]{1,2}){4}");
 
+    /** Matches a notation such as 5254.0012.3456 or 525400123456. */
     private static final Pattern GROUPED_DIGITS =
             Pattern.compile("[0-9a-f]{12}|[0-9a-f]{4}([.:-])[0-9a-f]{4}\\1[0-9a-f]{4}");
     private static final Pattern IPV4 = Pattern.compile("\\d{1,3}(\\.\\d{1,3}){3}");
@@ -30,8 +28,8 @@ public final class NicAddresses {
     private NicAddresses() {}
 
     /**
-     * A MAC address in the form {@code 52:54:00:12:34:56}, however it was written. An odd first
-     * byte would make it a group's address.
+     * Normalizes a MAC address to the form {@code 52:54:00:12:34:56}. Returns empty for a
+     * malformed, all-zero or multicast address (odd first byte).
      */
     public static Optional<String> parseMac(String text) {
         var lowerCase = text.strip().toLowerCase(Locale.ROOT);
@@ -49,7 +47,7 @@ public final class NicAddresses {
     }
 
     public static boolean isIpAddress(String text) {
-        // Java also reads 10.1 as an IPv4 address; here that is a slip of the pen.
+        // Java accepts short IPv4 forms such as 10.1, but they are most likely typos.
         if (!text.contains(":") && !IPV4.matcher(text).matches()) {
             return false;
         }
@@ -62,8 +60,8 @@ public final class NicAddresses {
     }
 
     /**
-     * The address that Belay gives a card. It is the same for the same VM and card each time, so
-     * that a VM keeps its address over its deletion and return.
+     * Derives a NIC's default MAC address from the VM name and the NIC index, so that a VM keeps
+     * its address when it is deleted and recreated.
      */
     public static String generateMac(VmName vm, int nicIndex) {
         var hash = Sha256.hex(vm.value() + "/" + nicIndex);

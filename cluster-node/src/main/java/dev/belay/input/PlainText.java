@@ -2,11 +2,14 @@ package dev.belay.input;
 
 import java.util.regex.Pattern;
 
-/** What somebody else wrote, without what a terminal would obey. */
+/**
+ * Makes untrusted text safe to print by neutralizing terminal escape sequences and control
+ * characters.
+ */
 public final class PlainText {
     /**
-     * Escape sequences: colours, movements of the cursor, and titles and other strings up to their
-     * end.
+     * Matches escape sequences for colors and cursor movement, and control strings such as window
+     * titles.
      */
     private static final Pattern ESCAPES =
             Pattern.compile(
@@ -14,7 +17,7 @@ public final class PlainText {
 
     private static final Pattern LINE_END = Pattern.compile("\\r+\\n?|\\n");
 
-    /** Control characters, and those that turn the direction of what follows. */
+    /** Control characters and bidirectional formatting characters. */
     private static final String CONTROL_RANGES = "\\p{Cc}\\x{202a}-\\x{202e}\\x{2066}-\\x{2069}";
 
     private static final Pattern CONTROL_EXCEPT_NEWLINE_AND_TAB = Pattern.compile("[" + CONTROL_RANGES + "&&[^\\n\\t]]");
@@ -22,12 +25,15 @@ public final class PlainText {
 
     private PlainText() {}
 
-    /** The text in one line, with a mark in place of each control character. */
+    /** Replaces each control character, including line breaks, with a question mark. */
     public static String maskControlCharacters(String text) {
         return ANY_CONTROL.matcher(text).replaceAll("?");
     }
 
-    /** The last lines, each with its end. Empty lines after the last word count for nothing. */
+    /**
+     * Removes escape sequences and control characters, and returns the last lines of the result.
+     * Each line ends with a newline. Trailing blank lines are ignored.
+     */
     public static String lastLines(String text, int maxLines) {
         var sanitized = CONTROL_EXCEPT_NEWLINE_AND_TAB.matcher(normalizeLineEndings(ESCAPES.matcher(text).replaceAll(""))).replaceAll("");
         var lines = sanitized.stripTrailing().lines().toList();

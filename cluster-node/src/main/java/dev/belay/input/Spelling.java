@@ -5,13 +5,13 @@ import java.util.Comparator;
 import java.util.Optional;
 import java.util.stream.IntStream;
 
-/** Finds the word that somebody meant who mistyped it. */
+/** Suggests corrections for mistyped input. */
 public final class Spelling {
     private Spelling() {}
 
     /**
-     * The right word, if at most one letter of it is too many, missing or wrong; in long words some
-     * more.
+     * Returns the closest candidate, if it is close enough. One edit is always allowed, and longer
+     * candidates allow one edit per four characters.
      */
     public static Optional<String> closestMatch(String input, Collection<String> candidates) {
         return candidates.stream()
@@ -20,7 +20,8 @@ public final class Spelling {
     }
 
     /**
-     * How many letters must be changed, added or left away; two that changed places count as one.
+     * Counts substitutions, insertions and deletions. Swapping two adjacent characters counts as
+     * one edit.
      */
     private static int editDistance(String source, String target) {
         var cost = new int[source.length() + 1][target.length() + 1];

@@ -6,14 +6,20 @@ import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.util.regex.Pattern;
 
-/** A text as editors save it: in UTF-8 or UTF-16, with or without a byte-order mark. */
+/** Decodes text files in UTF-8 or UTF-16, with or without a byte order mark. */
 public final class TextDecoder {
-    /** Byte-order marks, which also stand in the middle where files were joined. */
+    /**
+     * Matches at the start of any line, because concatenated files have byte order marks in the
+     * middle.
+     */
     private static final Pattern BYTE_ORDER_MARKS = Pattern.compile("(?m)^\uFEFF+");
 
     private TextDecoder() {}
 
-    /** Why the input cannot be read, as a lowercase clause. */
+    /**
+     * Thrown when input cannot be decoded or parsed. The message starts in lowercase, so that
+     * callers can embed it in a sentence.
+     */
     public static final class UnreadableInputException extends Exception {
         private static final long serialVersionUID = 1;
 
@@ -32,7 +38,8 @@ public final class TextDecoder {
         var out = CharBuffer.allocate(bytes.length + 1);
         var decoder = charset.newDecoder();
         if (decoder.decode(in, out, true).isError() || decoder.flush(out).isError()) {
-            // Nothing is guessed: with one wrong letter a path would name another file.
+            // Do not guess the encoding: a single wrong character would make a path refer to
+            // another file.
             var decodedPrefix = out.flip().toString();
             throw new UnreadableInputException(
                     "invalid %s on line %d; save the file as UTF-8"
@@ -41,7 +48,10 @@ public final class TextDecoder {
         return BYTE_ORDER_MARKS.matcher(out.flip()).replaceAll("");
     }
 
-    /** What YAML and JSON begin with is ASCII, so a zero tells that a character has two bytes. */
+    /**
+     * YAML and JSON start with an ASCII character, so a zero in the first two bytes indicates
+     * UTF-16 even without a byte order mark.
+     */
     private static Charset detectCharset(byte[] bytes) {
         int firstByte = bytes.length < 2 ? -1 : Byte.toUnsignedInt(bytes[0]);
         int secondByte = bytes.length < 2 ? -1 : Byte.toUnsignedInt(bytes[1]);
@@ -53,7 +63,7 @@ public final class TextDecoder {
                 : StandardCharsets.UTF_8;
     }
 
-    /** The line of a place in a text, from 1 on. */
+    /** Returns the 1-based line number of a character index. */
     static int lineNumberAt(String text, int index) {
         return (int)
                         text.substring(0, index)

@@ -26,24 +26,21 @@ import org.yaml.snakeyaml.reader.StreamReader;
 import org.yaml.snakeyaml.resolver.Resolver;
 
 /**
- * Reads YAML as trees. A value stays the text that was typed, as only its reader knows what it
- * should be: otherwise {@code 01000} would be 512, and {@code no} no name.
+ * Parses YAML into JSON trees. Scalars stay strings, because the right type depends on the field:
+ * YAML's own rules would turn {@code 01000} into 512, and the name {@code no} into false.
  */
 final class YamlDocumentParser {
     private static final JsonNodeFactory NODE_FACTORY = JsonNodeFactory.instance;
 
-    /**
-     * So many nodes may there be with all aliases written out; without aliases a body holds far
-     * fewer.
-     */
+    /** Limits the size of a document after alias expansion, which can grow exponentially. */
     private static final int MAX_NODES = 20_000;
 
-    /** A line of blanks alone means nothing, but YAML stumbles over a tab in it. */
+    /** Whitespace-only lines are emptied, because the YAML parser rejects tabs in them. */
     private static final Pattern BLANK_LINE = Pattern.compile("(?m)^[ \t]+$");
 
     private static final Pattern TAB_INDENT = Pattern.compile("(?m)^ *\t");
 
-    /** The line ends that YAML adds to a text of several lines. */
+    /** Matches the line breaks that YAML keeps at the end of a block scalar. */
     private static final Pattern TRAILING_NEWLINES = Pattern.compile("\\n+$");
 
     private static final int MAX_DEPTH = 50;
@@ -54,7 +51,7 @@ final class YamlDocumentParser {
 
     private YamlDocumentParser() {}
 
-    /** The documents that say something. */
+    /** Returns the non-empty documents. */
     static List<JsonNode> read(String text) throws UnreadableInputException {
         var normalized = BLANK_LINE.matcher(text).replaceAll("");
         var options = new LoaderOptions();
@@ -142,7 +139,10 @@ final class YamlDocumentParser {
         return merged;
     }
 
-    /** Adds fields that are merged in. The first value of a field wins, as YAML has it. */
+    /**
+     * Applies a YAML merge key ({@code <<}). If several merged objects have the same field, the
+     * first value wins.
+     */
     private static void merge(JsonNode from, int line, ObjectNode to) throws UnreadableInputException {
         var sources = from instanceof ArrayNode list ? list : NODE_FACTORY.arrayNode().add(from);
         for (var source : sources) {
@@ -192,7 +192,8 @@ final class YamlDocumentParser {
                                                     text.codePointCount(0, text.length())))),
                             readerError.getCodePoint());
         }
-        // A tab and an odd blank are invisible, and YAML names them late or not at all.
+        // Look for tabs and invisible characters first, because the parser's own error would not
+        // point to them.
         var tab = TAB_INDENT.matcher(text);
         if (tab.find()) {
             return "line %d is indented with a tab; use spaces"

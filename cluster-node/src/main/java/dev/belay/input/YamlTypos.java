@@ -6,11 +6,11 @@ import java.util.regex.Pattern;
 import org.yaml.snakeyaml.error.MarkedYAMLException;
 
 /**
- * The slips that people make most often in YAML. Its parser goes on for a while, then stumbles over
- * something else and names that.
+ * Diagnoses common YAML mistakes. The parser often continues past such a mistake and then reports a
+ * misleading error.
  */
 final class YamlTypos {
-    /** In front of a field: its indentation, and the dash of a list's element. */
+    /** Matches the indentation and the optional list dash before a field name. */
     private static final String LINE_PREFIX = "^ *(?:- +)?";
 
     private static final Pattern NO_SPACE_AFTER_COLON =
@@ -24,7 +24,10 @@ final class YamlTypos {
 
     private YamlTypos() {}
 
-    /** Says where a blank is missing, or where something stands that is no YAML at all. */
+    /**
+     * Describes the first of these mistakes in the text: a Markdown code fence, or a missing space
+     * after a colon or dash.
+     */
     static Optional<String> diagnoseDocument(String text) {
         var lines = text.lines().toList();
         for (int i = 0; i < lines.size(); i++) {
@@ -50,7 +53,7 @@ final class YamlTypos {
         return Optional.empty();
     }
 
-    /** Says the same of a word that was read as a whole because of it. */
+    /** Describes the missing space in a token such as {@code name:web} or {@code -name}. */
     static Optional<String> diagnoseToken(String token) {
         var colonMatcher = NO_SPACE_AFTER_COLON.matcher(token);
         if (colonMatcher.matches()) {
@@ -63,7 +66,10 @@ final class YamlTypos {
                 : Optional.empty();
     }
 
-    /** Says what the line in which the parser stumbled has too much or too little. */
+    /**
+     * Checks the line where parsing failed for wrong indentation and for a colon in an unquoted
+     * value.
+     */
     static Optional<String> diagnoseParseError(MarkedYAMLException error, String text) {
         var position = error.getProblemMark();
         var problem = String.valueOf(error.getProblem());
@@ -85,8 +91,8 @@ final class YamlTypos {
     }
 
     /**
-     * Compares the last line's indentation with that of the lines above it. Of all blocks that it
-     * may go on with, the one is meant whose lines begin nearest to where it does.
+     * Compares the last line's indentation with that of the enclosing blocks. The block with the
+     * closest indentation is assumed to be the intended block.
      */
     private static Optional<String> diagnoseIndentation(List<String> lines) {
         int lastIndent = indentOf(lines.getLast());
@@ -113,7 +119,7 @@ final class YamlTypos {
                                         lastIndent < nearestIndent ? "less" : "more"));
     }
 
-    /** Where a line's first field begins. */
+    /** Returns the column at which the line's first field begins. */
     private static int indentOf(String line) {
         var prefix = Pattern.compile(LINE_PREFIX).matcher(line);
         return prefix.find() ? prefix.end() : 0;

@@ -1,4 +1,4 @@
-/** Reads and quotes user input: JSON, YAML, sizes and addresses. */
+/** Parses user input (JSON, YAML, sizes and addresses), and makes it safe to show in messages. */
 @NullMarked
 package dev.belay.input;
 

@@ -20,44 +20,51 @@ import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
 /**
- * The folder in which a Debian package keeps each version of Belay that it ever brought, as long as
- * something may run from it: {@code run/VERSION}, which never changes. Links name three of them.
+ * Manages the Belay versions that the Debian package installs side by side. Each version has an
+ * immutable directory {@code run/VERSION}, which is kept while any process may run from it. Three
+ * symbolic links select versions; see {@link Link}.
  */
 public final class InstalledVersions {
     private static final String RUN_DIRECTORY = "run";
 
-    /** What a packaged QEMU is to the kernel, as it brings its own libraries. */
+    /**
+     * The packaged QEMU is launched through its own dynamic loader, so /proc reports the loader as
+     * the process's executable.
+     */
     private static final String QEMU_LOADER = "usr/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2";
 
     private final Path home;
 
-    /** What nobody wanted at the last look. */
+    /** The directories that the previous cleanup found to be unused. */
     private Set<Path> deletionCandidates = Set.of();
 
     public InstalledVersions(Path home) {
         this.home = home;
     }
 
-    /** What a link leads to. */
+    /** The symbolic links that point to a version. */
     public enum Link {
-        /** The version in which this machine's node starts. */
+        /** The version that the local node uses when it starts. */
         CURRENT,
-        /** The version that was installed last. */
+        /** The most recently installed version. */
         NEWEST,
-        /** The version that ran when the newest was installed. */
+        /** The version that was running when {@link #NEWEST} was installed. */
         PREVIOUS
     }
 
     /**
-     * A version of Belay.
-     *
-     * @param name as its package is called
-     * @param directory its real path, by which everything of it is started
-     * @param maxClusterVersion the newest cluster version that it understands
+     * An installed version of Belay.
+     * @param name the package version
+     * @param directory the real path of the version's directory, without symbolic links
+     * @param maxClusterVersion the highest supported cluster version (the feature level that all
+     * nodes share)
      */
     public record Version(String name, Path directory, int maxClusterVersion) {}
 
-    /** Those among which this program is; empty: no Debian package brought it. */
+    /**
+     * Returns this process's installation, or empty if Belay was not installed from the Debian
+     * package.
+     */
     public static Optional<InstalledVersions> detect() {
         return Optional.ofNullable(System.getProperty("belay.root"))
                 .map(root -> Path.of(root).getParent())
@@ -66,7 +73,7 @@ public final class InstalledVersions {
                 .filter(versions -> versions.get(Link.NEWEST).isPresent());
     }
 
-    /** Empty: there is none, or it is gone. */
+    /** Returns the link's target, or empty if the link or its target is missing. */
     public Optional<Version> get(Link link) {
         try {
             return Optional.of(read(pathOf(link).toRealPath()));
@@ -85,7 +92,7 @@ public final class InstalledVersions {
                         : ClusterVersion.FIRST);
     }
 
-    /** Lets this machine's node start in that version from now on. */
+    /** Atomically selects the version for future starts of the local node. */
     public void setCurrent(Version version) {
         var tempLink = home.resolve("current.new");
         try {
@@ -98,13 +105,13 @@ public final class InstalledVersions {
     }
 
     /**
-     * Deletes versions from which nothing runs, unless a node may start in one. A package that is
-     * being installed has no link to its version for a moment: so only what was unwanted at the
-     * last look, too, is deleted.
+     * Deletes unused Belay versions and QEMU builds. A version is kept if a process runs from it,
+     * or if it has a {@link Link} and supports the cluster version.
      *
-     * @param clusterVersion a node does not start in a version that does not understand it
-     * @param isQemuNeeded whether a VM may still want to run in this build of QEMU
-     * @return what was deleted
+     * <p>During installation, a version briefly has no link. A directory is therefore deleted only
+     * if the previous call also found it unused.
+     * @param isQemuNeeded tests whether a VM may still need the named QEMU build
+     * @return the names of the deleted directories
      */
     public List<String> deleteUnused(int clusterVersion, Predicate<String> isQemuNeeded) throws IOException {
         var startableVersions =
@@ -116,7 +123,8 @@ public final class InstalledVersions {
         var runningFileKeys = runningFileKeys();
         var deleted = new ArrayList<String>();
         var candidates = new HashSet<Path>();
-        // A QEMU that versions share goes after the last of them.
+        // Handle Belay versions first. A shared QEMU build can be deleted only when no version
+        // refers to it.
         for (var glob : List.of("[0-9]*", "qemu-*")) {
             for (var directory : listDirectories(glob)) {
                 if (!startableVersions.contains(directory)
@@ -144,7 +152,7 @@ public final class InstalledVersions {
         }
     }
 
-    /** Whether it is the QEMU of a version that is there. */
+    /** Returns whether an installed version uses the directory as its QEMU. */
     private boolean isReferencedQemu(Path directory) throws IOException {
         for (var version : listDirectories("[0-9]*")) {
             var qemu = version.resolve("qemu");
@@ -155,7 +163,7 @@ public final class InstalledVersions {
         return false;
     }
 
-    /** The files of all programs that run, whatever they are called now. */
+    /** Returns the file keys of all running executables. Unlike paths, keys survive renaming. */
     private static Set<Object> runningFileKeys() throws IOException {
         try (var processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
             return StreamSupport.stream(processes.spliterator(), false)
@@ -164,9 +172,10 @@ public final class InstalledVersions {
         }
     }
 
-    /** The programs of a version, or of a QEMU, that run for long. */
+    /** Returns the file keys of the long-running programs in a version or QEMU directory. */
     private static Stream<Object> executableFileKeys(Path directory) {
-        // A QEMU that is only linked there stays without that version.
+        // If "qemu" is a link to a shared build, deleting this version does not affect running QEMU
+        // processes, so they are ignored.
         var qemuPrefix = Files.isSymbolicLink(directory.resolve("qemu")) ? "" : "qemu/";
         return Stream.of("java/bin/java", "leash", qemuPrefix + QEMU_LOADER, QEMU_LOADER)
                 .flatMap(program -> fileKey(directory.resolve(program)));
@@ -177,18 +186,21 @@ public final class InstalledVersions {
             return Stream.ofNullable(
                     Files.readAttributes(file, BasicFileAttributes.class).fileKey());
         } catch (IOException e) {
-            return Stream.empty(); // There is none, or its process has just ended.
+            return Stream.empty(); // The file does not exist, or its process has just exited.
         }
     }
 
     private static void delete(Path directory) throws IOException {
-        // First it gets a name by which nobody finds it half deleted.
+        // Rename first, so that a partially deleted version is never visible.
         var renamed = directory.resolveSibling(".going-" + directory.getFileName());
         Files.move(directory, renamed, StandardCopyOption.ATOMIC_MOVE);
         Directories.delete(renamed);
     }
 
-    /** What the first package ran from has links in its old places for as long as it is there. */
+    /**
+     * Deletes dangling links, such as those kept for compatibility with the file layout of the
+     * first release.
+     */
     private void deleteDanglingLinks() throws IOException {
         try (var entries = Files.newDirectoryStream(home, Files::isSymbolicLink)) {
             for (var link : entries) {

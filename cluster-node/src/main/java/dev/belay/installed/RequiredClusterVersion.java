@@ -6,17 +6,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * The newest cluster version that a node has noted in its data folder, for builds that do not speak
- * it. All nodes note it before the cluster gets it, so a node may need a version that the journal
- * does not have yet.
+ * The cluster version (the feature level that all nodes share) required to use a node's data
+ * directory. It is stored in a file so that older builds refuse to start.
  *
- * @param release one that speaks it
+ * <p>All nodes store a new version before the cluster activates it. The stored version may
+ * therefore be higher than the version in the Raft log.
+ * @param release a Belay release that supports the version
  */
 public record RequiredClusterVersion(int version, String release) {
-    /** The file's name. */
     public static final String FILE_NAME = "cluster-version";
 
-    /** Nothing was noted, as in the folders of the first releases. */
+    /** The default if the file is missing. Early Belay releases did not write it. */
     public static final RequiredClusterVersion NONE = new RequiredClusterVersion(ClusterVersion.FIRST, "");
 
     public static RequiredClusterVersion read(Path dataDir) throws IOException {
@@ -28,7 +28,6 @@ public record RequiredClusterVersion(int version, String release) {
         return new RequiredClusterVersion(Integer.parseInt(tokens[0]), tokens[tokens.length - 1]);
     }
 
-    /** The file's content. */
     public String toFileContent() {
         return version + " " + release;
     }

@@ -15,17 +15,18 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Finds the settings that came after an older version, which does not start with one of them. */
+/**
+ * Finds settings that an older Belay version does not support. Such settings would prevent the node
+ * from starting after a downgrade.
+ */
 public final class UnsupportedSettings {
     private static final String DEFAULTS_RESOURCE = "belay-defaults.conf";
 
     private UnsupportedSettings() {}
 
     /**
-     * Lists those that a configuration has.
-     *
-     * @param configFile a node's; one that no version can read has none
-     * @param olderJarDir the folder with those of the older version
+     * Returns the configured keys that were introduced after the older version. Returns an empty
+     * list if the configuration file cannot be parsed.
      */
     public static List<String> find(Path configFile, Path olderJarDir) throws IOException {
         var olderDefaults = loadDefaults(olderJarDir);

@@ -3,8 +3,14 @@ package dev.belay.job;
 import dev.belay.replica.ImageStore;
 import java.util.concurrent.CompletionStage;
 
-/** An image store that also imports files. Only its own node can start such a job. */
+/**
+ * An image store that can also import a local file as an image. An import can be started only on
+ * the node that hosts the store.
+ */
 public interface ImageJobs extends ImageStore {
-    /** Starts importing the file at this absolute path, or fails with a message for the user. */
+    /**
+     * Starts a job that imports the file. If the job cannot start, the stage fails with a message
+     * for the user.
+     */
     CompletionStage<ProgressJob> add(String name, String absolutePath, Registrar registrar);
 }

@@ -5,7 +5,10 @@ import dev.belay.server.GuestStreams;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
-/** A job's progress on the network: each element of the stream is one line of JSON. */
+/**
+ * Exposes a job's progress as a read-only {@link GuestChannel}, a byte channel that can be streamed
+ * to another node. Each read returns one update as a line of JSON.
+ */
 public record ProgressChannel(ProgressJob job) implements GuestChannel {
     public static ByteString encode(ProgressLine update) {
         return ByteString.fromString(update.toJson() + "\n");

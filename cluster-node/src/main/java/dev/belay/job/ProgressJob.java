@@ -14,11 +14,14 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Blocking work that reports progress. It has its own thread, and closing cancels it. */
+/**
+ * Runs a blocking task on its own thread and streams its progress updates to one reader. Closing
+ * the job cancels the task.
+ */
 public final class ProgressJob implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ProgressJob.class);
 
-    /** The message of what it throws is shown to the user. */
+    /** The body of a job. If it throws an exception, the message is shown to the user. */
     public interface Task {
         void run(ProgressJob job) throws IOException, InterruptedException;
     }
@@ -31,7 +34,10 @@ public final class ProgressJob implements AutoCloseable {
     private volatile boolean isCanceled;
     private boolean isCancellationDisabled;
 
-    /** Creates a job that begins with the first read. Canceling it interrupts its thread. */
+    /**
+     * Creates a job that starts when its updates are first read. Canceling the job interrupts its
+     * thread.
+     */
     public ProgressJob(String name, Task task) {
         var thread = newThread(name, task);
         onFirstRead = thread::start;
@@ -39,10 +45,11 @@ public final class ProgressJob implements AutoCloseable {
     }
 
     /**
-     * Creates a job that begins with {@link #start} and is never interrupted. This suits work that
-     * already holds resources, which it must release even if there is no reader.
-     *
-     * @param onCancel runs on each {@link #close}, also after the work has ended
+     * Creates a job that is started by {@link #start} and is never interrupted. Use this if the
+     * task must run even without a reader, because it has to release resources that are already
+     * held.
+     * @param onCancel runs on each {@link #close} unless cancellation is disabled, even if the task
+     * has finished
      */
     public ProgressJob(Runnable onCancel) {
         this.onFirstRead = () -> {};
@@ -54,7 +61,7 @@ public final class ProgressJob implements AutoCloseable {
         return this;
     }
 
-    /** Storage that hangs would block the carrier of a virtual thread. */
+    /** Uses a platform thread, because hung storage would block the carrier of a virtual thread. */
     private Thread newThread(String name, Task task) {
         return Thread.ofPlatform().daemon().name(name).unstarted(() -> run(task));
     }
@@ -73,19 +80,22 @@ public final class ProgressJob implements AutoCloseable {
         }
     }
 
-    /** Reports progress, and ends the work if it was canceled. */
+    /** Reports progress, or throws {@link CancellationException} if the job was canceled. */
     public void reportPercent(int percent) {
         throwIfCanceled();
         stream.reportPercent(percent);
     }
 
-    /** Like {@link #reportPercent}, in bytes. May be called for every block. */
+    /**
+     * Reports progress in bytes, or throws if the job was canceled. This is cheap enough to call
+     * for every block of data.
+     */
     public void reportBytes(long done, long total) {
         throwIfCanceled();
         stream.reportBytes(done, total);
     }
 
-    /** Reports what the work waits for, and ends it if it was canceled. */
+    /** Reports the activity that the job is waiting for, or throws if the job was canceled. */
     public void reportWaiting(String activity) {
         throwIfCanceled();
         stream.reportWaiting(activity);
@@ -97,7 +107,10 @@ public final class ProgressJob implements AutoCloseable {
         }
     }
 
-    /** Ends the work if it was canceled. Otherwise it runs to its end from here on. */
+    /**
+     * Lets the task run to completion even if the job is closed. Throws if the job was already
+     * canceled.
+     */
     public synchronized void disableCancellation() {
         throwIfCanceled();
         isCancellationDisabled = true;
@@ -111,17 +124,26 @@ public final class ProgressJob implements AutoCloseable {
         stream.send(update);
     }
 
-    /** Returns a reporter that never throws, for work that checks for cancellation itself. */
+    /**
+     * Returns a reporter that does not throw on cancellation. A task that uses it must check {@link
+     * #isCanceled} itself.
+     */
     public ProgressStream reporter() {
         return stream;
     }
 
-    /** Returns false if the job is neither read nor closed in time. */
+    /**
+     * Waits until a reader requests the first update or the job is closed. Returns false on
+     * timeout.
+     */
     public boolean awaitReader(Duration timeout) throws InterruptedException {
         return readOrClosed.await(timeout.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    /** Returns the updates, for one reader. When the stream ends, the job is closed. */
+    /**
+     * Returns the stream of updates, which supports only one reader. The job is closed when the
+     * stream ends.
+     */
     public Source<ProgressLine, ?> updates() {
         return Source.unfoldResourceAsync(
                 () -> CompletableFuture.completedFuture(this),

@@ -11,12 +11,12 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * One update from a job: how far it is, a warning, or its outcome.
- *
+ * One update from a long-running job: its progress, a warning, or its outcome. Each update is sent
+ * as one line of JSON.
  * @param done whether the job has succeeded
  * @param bytes the progress of the current phase
- * @param result the job's own fields, such as a backup's directory. Includes any that only a newer
- *     node knows, so that they reach the client
+ * @param result the job-specific fields, such as a backup's directory. Unknown fields are
+ * preserved, so that a newer node's result reaches the client intact.
  */
 public record ProgressLine(
         boolean done,
@@ -56,12 +56,10 @@ public record ProgressLine(
         return result.path("server").asText();
     }
 
-    /** Returns the new backup's directory. */
     public String backupDirectory() {
         return result.path("folder").asText();
     }
 
-    /** Returns the older backups that were removed. */
     public List<String> removedBackups() {
         return result.path("removed").valueStream().map(JsonNode::asText).toList();
     }
@@ -78,7 +76,6 @@ public record ProgressLine(
                                         .orElse(""));
     }
 
-    /** Returns the JSON that clients and other nodes receive. */
     public String toJson() {
         var line = JSON.createObjectNode().put("done", done);
         if (!done && error.isEmpty() && warning.isEmpty()) {

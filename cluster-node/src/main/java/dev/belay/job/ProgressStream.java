@@ -9,9 +9,11 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 
-/** Queues a job's progress for its reader, and limits how often it is reported. */
+/** Queues a job's progress updates for a single reader, and throttles frequent updates. */
 public final class ProgressStream {
-    /** A connection on which nothing comes is closed after a while, so old news are repeated. */
+    /**
+     * Idle connections are eventually closed, so the latest progress is repeated at this interval.
+     */
     private static final Duration KEEPALIVE_INTERVAL = Duration.ofSeconds(20);
 
     private static final Duration BYTE_REPORT_INTERVAL = Duration.ofSeconds(1);
@@ -26,7 +28,10 @@ public final class ProgressStream {
         report(ProgressLine.running(newPercent, Optional.empty(), Optional.empty()));
     }
 
-    /** Reports the progress of a job that has one phase. May be called for every block. */
+    /**
+     * Reports the progress of a single-phase job. Reports are throttled, so this may be called for
+     * every block of data.
+     */
     public void reportBytes(long done, long total) {
         reportBytes(new ByteCount(done, total).percent(), done, total);
     }
@@ -41,7 +46,10 @@ public final class ProgressStream {
         }
     }
 
-    /** Reports what the job waits for, such as "backups", until its next progress. */
+    /**
+     * Reports the activity that the job is waiting for, such as "backups". The next progress report
+     * clears this state.
+     */
     public synchronized void reportWaiting(String activity) {
         report(ProgressLine.running(latestProgress.percent(), Optional.empty(), Optional.of(activity)));
     }
@@ -59,13 +67,12 @@ public final class ProgressStream {
         updates.add(Optional.of(update));
     }
 
-    /** There will be no more. */
     void end() {
         hasEnded = true;
         updates.add(Optional.empty());
     }
 
-    /** Waits for the next update; empty is the end. */
+    /** Waits for the next update. Returns empty at the end of the stream. */
     Optional<ProgressLine> nextUpdate() throws InterruptedException {
         var update = updates.poll(KEEPALIVE_INTERVAL.toSeconds(), TimeUnit.SECONDS);
         return Objects.requireNonNullElse(update, Optional.of(latestProgress).filter(_ -> !hasEnded));

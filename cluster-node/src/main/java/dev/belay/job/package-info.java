@@ -1,4 +1,4 @@
-/** Long, cancellable jobs and their progress. */
+/** Long-running jobs that report progress and can be canceled. */
 @NullMarked
 package dev.belay.job;
 

@@ -34,7 +34,10 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.AskPattern;
 
-/** Turns calls from the features into messages to the {@link AdminActor}, each with a timeout. */
+/**
+ * Implements administrative requests and queries as messages to the {@link AdminActor}, each with a
+ * timeout.
+ */
 record AdminClient(
         ActorSystem<?> system,
         ActorRef<AdminActor.Command> adminActor,
@@ -44,7 +47,10 @@ record AdminClient(
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(8);
     private static final Duration LOOKUP_TIMEOUT = Duration.ofSeconds(2);
 
-    /** A join registers a key and then a member, and its client waits 15 s for both. */
+    /**
+     * Adding a node takes two requests: one registers its encryption key, and one adds it as a
+     * member. Both must finish within the client's timeout of 15 s.
+     */
     private static final Duration KEY_REGISTRATION_TIMEOUT = Duration.ofSeconds(3);
 
     private <A> CompletionStage<A> send(
@@ -110,12 +116,16 @@ record AdminClient(
     private CompletionStage<VmLookup> askEntity(VmName vm) {
         return this.<VmEntity.CurrentState>send(
                         replyTo -> new AdminActor.GetVmState(vm, replyTo), LOOKUP_TIMEOUT)
-                // Without a quorum it may be an entity that was cut off together with this node.
+                // Without a Raft leader, mark the state as possibly stale. The entity may be on
+                // this node's side of a network partition.
                 .thenApply(reply -> new VmLookup(reply.state(), status.journal().hasLeader()))
                 .exceptionally(failure -> lastKnownState(vm, failure));
     }
 
-    /** That nothing is known here of a VM does not say that there is none. */
+    /**
+     * Returns the VM's state from this node's read model. If the VM is not there, this method
+     * rethrows the failure, because the model may be outdated.
+     */
     private VmLookup lastKnownState(VmName vm, Throwable failure) {
         var state = status.model().vm(vm);
         if (state instanceof VmState.Absent) {

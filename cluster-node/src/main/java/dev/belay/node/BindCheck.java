@@ -6,12 +6,13 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 
-/** Ports that a node cannot have, with the reason and what to do. */
+/** Checks that the node can bind a port, and turns a failure into an error that suggests a fix. */
 final class BindCheck {
     private BindCheck() {}
 
     /**
-     * Tried before the node takes part in anything. A name is not looked up: that may take long.
+     * Throws if the port cannot be bound. Does nothing if the address is a host name, because
+     * resolving it may be slow.
      */
     static void requireBindable(String address, int port, String settingKey) {
         InetAddress ip;

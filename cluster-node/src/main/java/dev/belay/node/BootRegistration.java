@@ -4,9 +4,11 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when a node that is in no cluster registers its boot again. Founding a cluster uses up
- * all registrations. If the founder dies before anybody joins it, no majority would be left to
- * found the next one.
+ * Decides when a starting node must register its boot in the Raft log again.
+ *
+ * <p>Each newly formed Pekko cluster is called a generation. Forming one requires boot records from
+ * a majority of the Raft voters, and uses those records up. If the founding node dies before any
+ * other node joins, the waiting nodes must register again, or no further generation can be formed.
  */
 final class BootRegistration {
     private final Duration joinTimeout;
@@ -19,9 +21,9 @@ final class BootRegistration {
     }
 
     /**
-     * Returns true once for each generation that this node could not join in time.
-     *
-     * @param now on a monotonic clock
+     * Returns true if the newest generation was formed but this node failed to join it in time.
+     * Returns true at most once per generation.
+     * @param now the current time on a monotonic clock
      */
     boolean isDueAgain(long newestGeneration, Duration now) {
         if (newestGeneration != lastSeenGeneration) {

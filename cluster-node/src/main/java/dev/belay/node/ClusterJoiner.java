@@ -23,15 +23,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings this node into the cluster: looks for members first, and founds one only with the
- * journal's leave. A node never founds a cluster because it stands first in a list.
+ * Joins this node to the Pekko cluster. The node first looks for existing members. If it finds
+ * none, it asks the journal (the Raft log) for permission to form a new cluster. This replaces
+ * Pekko's rule that the first seed node forms the cluster. Each newly formed cluster gets the next
+ * generation number.
  */
 final class ClusterJoiner {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterJoiner.class);
     private static final Duration RETRY_INTERVAL = Duration.ofMillis(300);
     private static final Duration FOUNDING_TIMEOUT = Duration.ofSeconds(1);
 
-    /** Generous, because giving up on a founder that is only slow makes it restart. */
+    /**
+     * The time allowed for joining a new generation, in multiples of the discovery timeout. After
+     * this time, another generation may be formed, which forces the first founder to restart. The
+     * limit is therefore generous.
+     */
     private static final int JOIN_TIMEOUT_FACTOR = 3;
 
     private final ActorSystem<?> system;
@@ -45,8 +51,9 @@ final class ClusterJoiner {
     private String lastWaitReason = "";
 
     /**
-     * @param hasQuorum whether the journal has one for this node
-     * @param restartProcess ends this process at once, to join another cluster
+     * Creates the joiner.
+     * @param hasQuorum whether this node is in contact with a Raft quorum
+     * @param restartProcess exits this process immediately. Its supervisor then restarts it.
      */
     ClusterJoiner(
             ActorSystem<?> system,
@@ -82,12 +89,12 @@ final class ClusterJoiner {
                     new BootRegistration(
                             formation.newestGeneration(), discoveryTimeout.multipliedBy(JOIN_TIMEOUT_FACTOR));
             recordBoot();
-            // Without itself in the list a node never founds a cluster on its own account.
+            // The seed nodes exclude this node, so Pekko never forms a cluster on its own.
             Cluster.get(system).manager().tell(new JoinSeedNodes(seedNodes()));
             var discoveryDeadline = TimeMark.after(discoveryTimeout);
             var detector = new ExclusionDetector();
             while (!isMember()) {
-                // The one that took this node in may have gone before it made it a member.
+                // This node can be stuck in Joining if a member accepted the join and then failed.
                 if (isJoining() && restartIfExcluded(detector)) {
                     return;
                 }
@@ -102,7 +109,8 @@ final class ClusterJoiner {
                     bootRecordId = UUID.randomUUID();
                     recordBoot();
                 }
-                // Where every voter booted anew there is nothing to look for.
+                // Before the discovery timeout, form a cluster only if all voters have restarted,
+                // which proves that no cluster exists.
                 requestFounding(!discoveryDeadline.hasPassed());
                 awaitMembership(RETRY_INTERVAL);
             }
@@ -156,7 +164,6 @@ final class ClusterJoiner {
         }
     }
 
-    /** Says for what this node waits. It asks again and again, and says it once. */
     private void logWaitReasonIfChanged(String reason) {
         if (!reason.equals(lastWaitReason)) {
             LOG.info(reason);
@@ -175,8 +182,8 @@ final class ClusterJoiner {
     }
 
     /**
-     * Of the cluster that this node is in. Its copy of the journal may begin after it joined, as
-     * when the disk had no room for it, and knows of no cluster until then.
+     * Waits until the cluster's generation can be read from the local journal. The journal may
+     * start later than the join, for example if the disk was full.
      */
     private void awaitGeneration() throws InterruptedException {
         while (formation.newestGeneration() == 0) {
@@ -186,8 +193,9 @@ final class ClusterJoiner {
     }
 
     /**
-     * A younger cluster exists: this one was left behind by a majority. There is nobody to take
-     * leave of, and what runs here waits for the next process.
+     * Restarts the process once a majority has formed a newer cluster without this node. The old
+     * cluster no longer exists, so a graceful leave is impossible. The local VMs keep running, and
+     * the next process reattaches to them.
      */
     private void monitorMembership() throws InterruptedException {
         var detector = new ExclusionDetector();
@@ -223,9 +231,9 @@ final class ClusterJoiner {
     }
 
     /**
-     * Lists the voters that this node takes for members. A voter answers if this node itself hears
-     * it. Pekko's list of the unreachable would not do, as it keeps what a node reported before it
-     * ended.
+     * Returns the voting members as this node sees them. Reachability is based only on this node's
+     * own observations, because Pekko's unreachable set still contains reports from terminated
+     * nodes.
      */
     private List<ExclusionDetector.VotingMember> votingMembers() {
         var cluster = Cluster.get(system);

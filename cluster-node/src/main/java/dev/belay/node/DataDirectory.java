@@ -13,18 +13,26 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** A node's data: of one node, and for one process at a time. */
+/**
+ * Guards a node's data directory. It rejects a different node, a second process and an incompatible
+ * Belay version.
+ */
 final class DataDirectory {
     private static final String OWNER_FILE = "node-name";
 
-    /** Kept: a channel that is garbage is closed, and its lock goes with it. */
+    /**
+     * Keeps the channels reachable, because garbage collection would close them and release the
+     * locks.
+     */
     private static final List<FileChannel> LOCK_CHANNELS = new CopyOnWriteArrayList<>();
 
     private static volatile int requiredVersion = ClusterVersion.FIRST;
 
     private DataDirectory() {}
 
-    /** The cluster version recorded in this process's data directory. Never waits for the disk. */
+    /**
+     * Returns the cluster version recorded in this process's data directory, without disk access.
+     */
     static int requiredVersion() {
         return requiredVersion;
     }
@@ -42,8 +50,8 @@ final class DataDirectory {
     }
 
     /**
-     * Once nothing is in the way of the node: a wrong name would spoil the folder for the right
-     * one.
+     * Records which node owns the directory. Call this method only after all startup checks have
+     * passed, because recording a wrong name would lock out the correct node.
      */
     static void recordOwner(Path directory, String nodeName) {
         if (!Files.exists(directory.resolve(OWNER_FILE))) {
@@ -52,22 +60,25 @@ final class DataDirectory {
     }
 
     /**
-     * Remembers the cluster's version for builds that do not speak it. The first two releases know
-     * of no versions, but refuse the folder of a node with another name.
+     * Records the cluster version (the feature level that all nodes share), so that older builds
+     * refuse to start.
      *
-     * @param release one that speaks it
+     * <p>The first two Belay releases ignore the version file. To stop them too, this method
+     * appends text to the owner file, which they then reject as a different node's name.
+     * @param release a Belay release that supports the version
      */
     static synchronized void recordRequiredVersion(Path directory, String nodeName, int version, String release) {
         var required = new RequiredClusterVersion(version, release);
         try {
-            // A node that starts may see an older version in its journal than it has promised.
+            // During startup, the Raft log may still show an older version than the recorded one.
             if (RequiredClusterVersion.read(directory).version() >= version) {
                 return;
             }
         } catch (IOException e) {
             throw startupFailure(directory, e);
         }
-        // The last one says that both are there.
+        // Write the version file last, so that both writes are repeated if the process crashes
+        // between them.
         write(directory, OWNER_FILE, "%s (in a cluster that needs Belay %s)".formatted(nodeName, release));
         write(directory, RequiredClusterVersion.FILE_NAME, required.toFileContent());
         requiredVersion = version;
@@ -86,7 +97,7 @@ final class DataDirectory {
                 "Cannot use data directory %s: %s".formatted(directory, e.getMessage()), e);
     }
 
-    /** Two processes on one folder would both believe to be this node. */
+    /** Prevents two processes from acting as the same node. */
     private static void lock(Path directory) throws IOException {
         var channel =
                 FileChannel.open(
@@ -101,7 +112,10 @@ final class DataDirectory {
         LOCK_CHANNELS.add(channel);
     }
 
-    /** A voter with the votes of another one would forget its own. */
+    /**
+     * Rejects another node's directory. With the wrong Raft data, this node could vote twice in an
+     * election.
+     */
     private static void checkOwner(Path directory, String nodeName) throws IOException {
         var file = directory.resolve(OWNER_FILE);
         var owner = Files.exists(file) ? Files.readString(file).strip().split(" ")[0] : nodeName;

@@ -6,8 +6,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The journal's feed before there is an actor system to read events with: it answers as soon as
- * there is.
+ * A placeholder for the real {@link JournalFeed}, which cannot be created until the actor system
+ * exists. Calls to {@link #read} complete after the delegate is set.
  */
 final class DeferredJournalFeed implements JournalFeed {
     private final CompletableFuture<JournalFeed> delegate = new CompletableFuture<>();

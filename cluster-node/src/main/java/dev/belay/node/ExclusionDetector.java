@@ -5,19 +5,21 @@ import java.util.Collection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether the others have left this node's cluster and are in one of their own: the journal has a
- * quorum, but most of its voters are no members here, for longer than they need to join. A node
- * that joined just as they left may take its cluster for theirs, and even them for its members.
+ * Detects that the other nodes have formed a Pekko cluster without this node. This can happen if
+ * the node joined a cluster just as its other members left. The node may even still list them as
+ * members.
+ *
+ * <p>The node counts as excluded if two conditions hold for longer than {@link #JOIN_TIMEOUT}: Raft
+ * has a quorum, and this node's Pekko cluster does not contain a majority of the Raft voters.
  */
 final class ExclusionDetector {
     static final Duration JOIN_TIMEOUT = Duration.ofSeconds(30);
 
     /**
-     * A voter that this node takes for a member.
-     *
-     * @param isReachable whether it answers this node
-     * @param hasSeenGossip whether it has taken the newest list of members that this node knows. Who
-     *     answers and does not listen knows nothing of this node
+     * A Raft voter in this node's list of Pekko members.
+     * @param isReachable whether the voter responds to this node's heartbeats
+     * @param hasSeenGossip whether the voter has seen this node's latest membership gossip. A voter
+     * ignores the gossip of nodes outside its own cluster.
      */
     record VotingMember(boolean isReachable, boolean hasSeenGossip) {
         private boolean isIgnoringGossip() {
@@ -28,10 +30,10 @@ final class ExclusionDetector {
     private @Nullable Duration inMinoritySince;
 
     /**
-     * @param members voters that this node takes for members, itself among them if it is one
-     * @param voterCount how many there are
-     * @param hasQuorum whether the journal has one for this node
-     * @param now on a clock that never jumps
+     * Records an observation, and returns whether this node has been in a minority for too long.
+     * @param members the voters that this node regards as members, including itself if it votes
+     * @param hasQuorum whether this node is in contact with a Raft quorum
+     * @param now the current time on a monotonic clock
      */
     boolean isExcluded(Collection<VotingMember> members, long voterCount, boolean hasQuorum, Duration now) {
         if (2 * countMembers(members) > voterCount || !hasQuorum) {
@@ -45,9 +47,13 @@ final class ExclusionDetector {
     }
 
     /**
-     * Counts the voters that are members here. A silent one counts, as the resolver decides about
-     * it. But if another voter answers and ignores this node, the silent one may have taken this
-     * node in and then ended. Nobody would ever take it out, so only those that listen count then.
+     * Counts the voters in this node's cluster. Unreachable voters normally count, because the
+     * split brain resolver will remove them.
+     *
+     * <p>That may not happen if a reachable voter ignores this node's gossip. An unreachable voter
+     * may then have accepted this node's join and terminated before informing the other members. It
+     * would stay in this node's list forever, so in this case a voter counts only if it has seen
+     * the gossip.
      */
     private static long countMembers(Collection<VotingMember> members) {
         return members.stream().anyMatch(VotingMember::isIgnoringGossip)

@@ -40,7 +40,10 @@ import org.apache.pekko.http.javadsl.server.Route;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The list of features. Starts their tasks, and serves their routes. */
+/**
+ * Assembles the node's features (such as backups and alerts), starts their periodic tasks and
+ * serves their HTTP routes.
+ */
 final class Features {
     private static final Logger LOG = LoggerFactory.getLogger(Features.class);
 
@@ -50,10 +53,10 @@ final class Features {
     private final List<Feature> features = new ArrayList<>();
 
     /**
-     * Parts of the node that only one feature needs.
-     *
-     * @param accountsListener is told every second whether the cluster has accounts
-     * @param recordVersion notes the cluster version in the data directory
+     * Node components that are each needed by only one feature.
+     * @param accountsListener called every second with true if the cluster has user accounts, or
+     * false otherwise
+     * @param recordVersion records the cluster version in the data directory
      */
     record Dependencies(
             JournalFeed feed,
@@ -73,7 +76,8 @@ final class Features {
     }
 
     /**
-     * @param taskRunner starts a task, and stops it with the node
+     * Starts all features and the API server.
+     * @param taskRunner starts a task, and stops it when the node stops
      */
     static void start(NodeContext node, Dependencies dependencies, Consumer<PeriodicTask> taskRunner) {
         var accounts =
@@ -124,7 +128,8 @@ final class Features {
     }
 
     /**
-     * Starts the tasks at once, because forming a cluster waits for those of the first features.
+     * Adds a feature and starts its tasks without waiting for the remaining features. The cluster
+     * cannot form until the tasks of the first few features are running.
      */
     private void add(Feature feature) {
         features.add(feature);

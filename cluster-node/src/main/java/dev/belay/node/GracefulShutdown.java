@@ -34,19 +34,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Handles a planned shutdown or reboot, so that it is not treated as a server failure. VMs are
- * first live-migrated as in maintenance mode, those that cannot migrate are restarted elsewhere,
- * and the rest are shut down gracefully. The server then reports that it runs no VMs, so the
- * cluster need not wait for its lease to expire. If only the node process stops, VMs keep running
- * and the next process adopts them.
+ * Handles a planned shutdown or reboot of the machine, so that the cluster does not treat it as a
+ * failure.
+ *
+ * <p>The server enters maintenance mode, which live-migrates its VMs. VMs that cannot migrate are
+ * restarted on other servers. Any remaining VMs are shut down gracefully. The server then reports
+ * that it runs no VMs, so the cluster marks it as fenced without waiting for its lease to expire.
+ *
+ * <p>If only the node process stops, none of this happens. The VMs keep running, and the next
+ * process reattaches to them.
  */
 final class GracefulShutdown {
     private static final Logger LOG = LoggerFactory.getLogger(GracefulShutdown.class);
 
-    /** These timeouts must add up to less than the minimum of {@link ShutdownLimit}. */
+    /**
+     * The timeouts of all shutdown steps must add up to less than the shortest {@link
+     * ShutdownLimit}.
+     */
     private static final Duration MIGRATION_TIMEOUT = Duration.ofSeconds(90);
 
-    /** After that, the wait goes on while any migration runs. One that stalls fails by itself. */
+    /**
+     * After the migration timeout, the wait is repeatedly extended by this interval while any
+     * migration is running. A stalled migration fails by itself.
+     */
     private static final Duration MIGRATION_CHECK_INTERVAL = Duration.ofSeconds(30);
 
     /** A freshly booted server needs a few seconds to report which VMs it can accept. */
@@ -55,10 +65,9 @@ final class GracefulShutdown {
     private static final Duration RESTART_TIMEOUT = Duration.ofSeconds(40);
     private static final Duration VM_STOP_TIMEOUT = Duration.ofSeconds(45);
 
-    /** Time allowed for flushing the local disk copies. */
     private static final Duration DISK_FLUSH_TIMEOUT = Duration.ofSeconds(15);
 
-    /** Overall limit, unless migrations take longer. */
+    /** The limit for the whole shutdown, excluding {@link #extraMigrationTime}. */
     private static final Duration TOTAL_TIMEOUT = Duration.ofSeconds(220);
 
     private static final long POLL_MILLIS = 100;
@@ -72,10 +81,13 @@ final class GracefulShutdown {
     private final Hypervisor hypervisor;
     private final VoterShutdownDelay voterDelay;
 
-    /** Marks maintenance mode as entered for a shutdown, to be ended by the next boot at latest. */
+    /**
+     * This file exists while the server is in maintenance mode because of a shutdown. If it still
+     * exists after the next boot, the node ends maintenance mode.
+     */
     private final Path maintenanceMarker;
 
-    /** The extra time that migrations got. It does not shorten the wait for other servers. */
+    /** How long the shutdown waited for migrations beyond {@link #MIGRATION_TIMEOUT}. */
     private Duration extraMigrationTime = Duration.ZERO;
 
     private GracefulShutdown(
@@ -95,7 +107,10 @@ final class GracefulShutdown {
         this.maintenanceMarker = dataDir.resolve("left-for-a-shutdown");
     }
 
-    /** Registers a server's shutdown task, and ends maintenance mode left by its last shutdown. */
+    /**
+     * Registers a server's shutdown task. If the previous shutdown left the server in maintenance
+     * mode, this method also ends that mode.
+     */
     static void registerForServer(
             ActorSystem<?> system,
             ServerName self,
@@ -109,7 +124,10 @@ final class GracefulShutdown {
         Thread.ofVirtual().name("after-the-last-goodbye").start(shutdown::endLeftoverMaintenance);
     }
 
-    /** A witness has no VMs, but servers may need its vote until their VMs have stopped. */
+    /**
+     * Registers a witness's shutdown task. A witness runs no VMs, but the servers may need its Raft
+     * vote until their VMs have stopped.
+     */
     static void registerForWitness(ActorSystem<?> system, VoterShutdownDelay voterDelay) {
         onShutdown(
                 system,
@@ -179,14 +197,18 @@ final class GracefulShutdown {
         if (allVmsStopped) {
             flushDiskCopies();
         }
-        // A fenced server gets no VMs, so end maintenance mode now to make it eligible on return.
+        // End maintenance mode now, so that the server can accept VMs as soon as it has rebooted.
+        // Until then it is fenced, so no VMs are assigned to it.
         if (allVmsStopped && Files.exists(maintenanceMarker) && tryRequest(new ServerInput.EndMaintenance())) {
             deleteMarker();
         }
         waitWhileVoteNeeded(voterDelay, TOTAL_TIMEOUT.plus(extraMigrationTime).minus(start.elapsed()));
     }
 
-    /** A shutdown cannot wait for backups, so their holds are released until the process exits. */
+    /**
+     * Repeatedly reports disk jobs, such as backups, as finished so that they cannot block the
+     * evacuation. This method runs until the process exits.
+     */
     private void releaseDiskJobs() {
         do {
             for (var replica : hypervisor.replicas().runningReplicas()) {
@@ -268,7 +290,10 @@ final class GracefulShutdown {
         }
     }
 
-    /** Returns the VMs still to evacuate; empty until this node has read the maintenance event. */
+    /**
+     * Returns the VMs that have not been evacuated. The Optional is empty until the local model
+     * shows this server in maintenance mode.
+     */
     private Optional<List<VmEvacuationStatus>> remainingVms() {
         return serverState() instanceof ServerState.Registered registered
                 ? registered.maintenance()

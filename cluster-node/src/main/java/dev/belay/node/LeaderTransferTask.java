@@ -12,8 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * While this node leads the journal, looks every second whether another one should, and hands over
- * to it. What it goes by is this node's view, and nothing but the time of a failover depends on it.
+ * Transfers Raft leadership if another voter would be a better leader than this node. The task runs
+ * every second. It relies on this node's possibly stale view of the cluster, which is safe because
+ * the choice of leader affects only the speed of failover.
  */
 final class LeaderTransferTask {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderTransferTask.class);
@@ -22,7 +23,7 @@ final class LeaderTransferTask {
     private final ClusterModel model;
     private final RaftJournal journal;
 
-    private LeaderTransferPolicy policy = LeaderTransferPolicy.INITIAL; // Of the looks' thread only.
+    private LeaderTransferPolicy policy = LeaderTransferPolicy.INITIAL; // Confined to the polling thread.
 
     LeaderTransferTask(NodeDirectory nodeDirectory, ClusterModel model, RaftJournal journal) {
         this.nodeDirectory = nodeDirectory;

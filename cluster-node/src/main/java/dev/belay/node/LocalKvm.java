@@ -5,11 +5,11 @@ import dev.belay.qemu.host.QemuSettings;
 import java.nio.file.Files;
 import java.util.Optional;
 
-/** This machine's KVM, for callers that start nodes and have no node configuration yet. */
+/** Tests whether KVM works on this machine. The test needs no node configuration. */
 public final class LocalKvm {
     private LocalKvm() {}
 
-    /** Returns why it cannot run the test guest with the launcher's QEMU, as a clause. Blocks. */
+    /** Boots a test guest with KVM and returns the reason for any failure. This method blocks. */
     public static Optional<String> findFailure() {
         if (!KvmCheck.canOpenDevice()) {
             return Optional.of(

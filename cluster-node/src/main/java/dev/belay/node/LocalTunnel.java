@@ -18,22 +18,25 @@ import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 
-/** This node's end of the tunnel, with what the node's configuration says. */
+/** Sets up this node's end of the WireGuard tunnel that encrypts cluster traffic. */
 public final class LocalTunnel {
-    /** Below the data folder. */
+    /** The tunnel's subdirectory within the data directory. */
     public static final String DIRECTORY = "tunnel";
 
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
 
-    /** The first probe loads a kernel module. */
+    /** Detecting WireGuard can be slow, because it may load the kernel module. */
     private static final Duration DETECTION_TIMEOUT = Duration.ofSeconds(30);
 
     private LocalTunnel() {}
 
-    /** Returns when it is there, or cannot be: nothing that the node says goes before it. */
+    /**
+     * Starts the tunnel. This method blocks until the tunnel is up or has failed, so that the node
+     * does not send cluster traffic too early.
+     */
     static Tunnel start(NodeSettings settings) {
         var lastAddress = new AtomicReference<>(settings.self().address());
-        // While a name cannot be looked up, the last answer holds.
+        // Keep the last resolved address while the host name cannot be resolved.
         Supplier<String> localAddress =
                 () -> lastAddress.updateAndGet(previous -> resolve(settings.self().address()).orElse(previous));
         var tunnel =
@@ -52,7 +55,9 @@ public final class LocalTunnel {
         return tunnel;
     }
 
-    /** WireGuard knows no names. Empty: this one is not known now. */
+    /**
+     * Resolves a host name, because WireGuard accepts only IP addresses. Returns empty on failure.
+     */
     public static Optional<String> resolve(String host) {
         try {
             return Optional.of(InetAddress.getByName(HostAddress.withoutBrackets(host)).getHostAddress());
@@ -74,7 +79,6 @@ public final class LocalTunnel {
         return new SystemTools.Result(result.isSuccess(), result.output());
     }
 
-    /** What would encrypt here. */
     public static WireGuard detectWireGuard(String program) {
         return WireGuard.detect(
                 (input, command) -> run(DETECTION_TIMEOUT, input, command), findProgram(program));

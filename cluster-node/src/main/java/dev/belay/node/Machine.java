@@ -15,17 +15,17 @@ import dev.belay.server.Uplinks;
 import java.util.function.Supplier;
 
 /**
- * What a server runs VMs with.
- *
- * @param uplinks begins to look at them; asked once
+ * The host facilities that a server needs to run VMs.
+ * @param uplinks starts monitoring the client-facing NICs; must be called only once
+ * @param bulkQueue the queue for long-running disk operations
  */
 public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks, BulkQueue bulkQueue) {
-    /** Creates a machine whose hypervisor queues no work of its own. */
+    /** Creates a machine with a new {@link BulkQueue}, which is not shared with the hypervisor. */
     public Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks) {
         this(hypervisor, uplinks, new BulkQueue());
     }
 
-    /** QEMU and the kernel. */
+    /** Creates the production implementation, which uses QEMU and the Linux kernel. */
     static Machine create(NodeSettings settings) {
         var peerBuildsPoller = new PeerQemuBuildsPoller(settings.nodeDirectory(), settings.livenessPorts().node());
         peerBuildsPoller.task().start();
@@ -50,7 +50,7 @@ public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks, BulkQueu
                 hypervisor.bulkQueue());
     }
 
-    /** A confined QEMU cannot resolve names. */
+    /** Resolves the NBD address in advance, because a sandboxed QEMU cannot resolve host names. */
     private static QemuSettings withNumericAddress(QemuSettings qemuSettings) {
         var address = qemuSettings.nbdAddress();
         return address.contains(":")

@@ -10,7 +10,7 @@ import org.slf4j.bridge.SLF4JBridgeHandler;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code belay node}: runs until it is told to stop. */
+/** Implements {@code belay node}, which runs a node in the foreground until it is stopped. */
 @Command(
         name = "node",
         mixinStandardHelpOptions = true,
@@ -26,7 +26,10 @@ public final class NodeCommand implements Callable<Integer> {
 
     private static final int EXIT_FAILURE = 1;
 
-    /** EX_CONFIG of sysexits.h. A supervisor need not try again: only an edit helps. */
+    /**
+     * EX_CONFIG from sysexits.h. A supervisor should not restart the node until the configuration
+     * is fixed.
+     */
     private static final int EXIT_INVALID_CONFIG = 78;
 
     @Option(
@@ -42,9 +45,10 @@ public final class NodeCommand implements Callable<Integer> {
         return run(configFile);
     }
 
-    /** Runs the node until it ends; the exit code. */
+    /** Runs the node until it terminates, and returns the exit code. */
     public static int run(Path configFile) {
-        // gRPC's own way to log is to standard error, by the thread that has something to say.
+        // Route gRPC's logging through SLF4J. By default, it writes to standard error and can block
+        // the calling thread.
         SLF4JBridgeHandler.removeHandlersForRootLogger();
         SLF4JBridgeHandler.install();
         try {
@@ -59,7 +63,8 @@ public final class NodeCommand implements Callable<Integer> {
             System.err.println("belay node: " + e.getMessage());
             return EXIT_FAILURE;
         } catch (RuntimeException | Error e) {
-            // Nobody else would say it: the journal has made itself the handler of such ends.
+            // Print the exception here. The JVM would not print it, because the Raft library
+            // replaces the uncaught exception handler.
             System.err.println("belay node: Unexpected error during startup:");
             e.printStackTrace();
             return EXIT_FAILURE;

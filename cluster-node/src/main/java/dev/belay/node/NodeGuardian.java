@@ -56,13 +56,18 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.Entity;
 import org.apache.pekko.cluster.sharding.typed.javadsl.EntityTypeKey;
 
 /**
- * The root of a node's actors: membership, the sharded entities, and on a server the server itself.
+ * The root actor of a node. It starts failure detection and the entities, which are the sharded
+ * actors that make decisions for VMs, servers and the cluster. On a server, it also starts the
+ * actors that run VMs.
  */
 final class NodeGuardian {
     /** The guardian gets no messages. */
     enum Message {}
 
-    /** What a server has and a witness has not. */
+    /**
+     * The components for running VMs. They exist on a server, but not on a witness (a node that
+     * only votes).
+     */
     record ServerComponents(
             Hypervisor hypervisor,
             CompletionStage<List<ReplicaStatus>> existingReplicas,
@@ -74,13 +79,14 @@ final class NodeGuardian {
 
     private static final Duration UPLINK_POLL_INTERVAL = Duration.ofSeconds(1);
 
-    /** How the rest of the node reaches the actors. */
+    /** The handles through which the rest of the node reaches the actors. */
     record Actors(Wiring wiring, ActorRef<AdminActor.Command> admin, NodeVersions versions) {}
 
     private NodeGuardian() {}
 
     /**
-     * @param actorsStarted completed as soon as the actors are there
+     * Creates the guardian.
+     * @param actorsStarted is completed once the actors have been spawned
      */
     static Behavior<Message> create(
             NodeSettings settings,
@@ -166,7 +172,8 @@ final class NodeGuardian {
                         .withAllocationStrategy(new CoordinatorAllocationStrategy(nodeDirectory, extractor::shardInfo))
                         .withSettings(
                                 ClusterShardingSettings.create(context.getSystem())
-                                        // DeciderWatch does, and remembers no VM that is stopped.
+                                        // VmEntityActivator replaces this Pekko feature, because it
+                                        // can skip the entities of stopped VMs.
                                         .withRememberEntities(false))
                         .withRole("voter"));
         sharding.init(
@@ -198,8 +205,8 @@ final class NodeGuardian {
     }
 
     /**
-     * Hosts the accounts, too. Nodes of cluster version 1 cannot, so this waits until there are
-     * none.
+     * Starts the shard region for user accounts. The caller must wait until all nodes support it;
+     * builds that are limited to cluster version 1 do not.
      */
     static void initAccountsRegion(ActorSystem<?> system, NodeDirectory nodeDirectory) {
         initSingletonRegion(system, nodeDirectory, Singletons.ACCOUNTS.region(), NodeGuardian::createSingletonEntity);
@@ -329,7 +336,11 @@ final class NodeGuardian {
                 UplinkFailoverActor.ACTOR_NAME);
     }
 
-    /** Once admitted it asks for no change any more: two that do would never agree. */
+    /**
+     * Returns whether the cluster has admitted this server. An admitted server no longer asks the
+     * cluster to adopt its lease settings. Otherwise two servers with different settings would
+     * overwrite each other's values forever.
+     */
     private static boolean isAdmitted(ServerComponents components) {
         return !components.leaseRenewer().heldIncarnation().equals(Incarnation.NONE);
     }
@@ -339,7 +350,10 @@ final class NodeGuardian {
         return sharding.entityRefFor(key, id);
     }
 
-    /** Each server is decided about where it is not itself (safety.md 25). */
+    /**
+     * Gives each entity its own shard, so that a server's entity need not run on that server
+     * (safety.md 25).
+     */
     private static final class ShardPerEntityExtractor<M>
             extends ShardingMessageExtractor<ShardingEnvelope<M>, M> {
         @Override

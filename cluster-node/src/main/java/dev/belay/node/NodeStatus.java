@@ -28,7 +28,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 
-/** {@link ClusterReader} over this node's read model and what it hears from the other nodes. */
+/**
+ * Answers queries about the cluster's state, using this node's read model and the reports of other
+ * nodes.
+ */
 record NodeStatus(
         NodeSettings settings,
         ClusterModel model,
@@ -182,7 +185,8 @@ record NodeStatus(
         if (leaseTermsMismatch.isPresent()) {
             return leaseTermsMismatch;
         }
-        // A server that has booted anew may still be known by the incarnation that it had before.
+        // A server gets a new incarnation number after each reboot. Compare the numbers, because
+        // the model may still show the server as live from before the reboot.
         boolean isAdmitted =
                 leaseRenewer.isEmpty()
                         || model.server(settings.nodeDirectory().self())

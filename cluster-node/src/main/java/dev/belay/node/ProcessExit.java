@@ -7,35 +7,40 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a process says before it ends tells why. Its log is written by a thread of its own, which
- * would end with it; nobody waits for that longer than logback.xml says.
+ * Flushes the asynchronous log before the process exits. Otherwise the messages that explain the
+ * exit could be lost. The flush timeout is set in logback.xml.
  */
 final class ProcessExit {
     private static final long TERMINATION_TIMEOUT_SECONDS = 10;
 
-    /** The same as Java's own, which ends by itself when its heap is full. */
+    /** Matches the exit code of the JVM's {@code -XX:+ExitOnOutOfMemoryError}. */
     private static final int EXIT_OUT_OF_MEMORY = 3;
 
-    /** What is still to be done before this process ends. */
     private static volatile Runnable haltHook = () -> {};
 
     private static final Object FLUSH_LOCK = new Object();
 
     private ProcessExit() {}
 
-    /** Keeps the log open during a step of an orderly exit that may take minutes. */
+    /**
+     * Runs a slow shutdown step, and prevents the shutdown hook from closing the log in the
+     * meantime.
+     */
     static void keepLoggingDuring(Runnable step) {
         synchronized (FLUSH_LOCK) {
             step.run();
         }
     }
 
-    /** Does this before it halts, whoever lets it do that. */
+    /** Sets the action that {@link #halt} runs before it halts the JVM. */
     static void setHaltHook(Runnable hook) {
         haltHook = hook;
     }
 
-    /** Ends this process at once; whoever else wants to meanwhile waits for that. */
+    /**
+     * Runs the hook, flushes the log and halts the JVM. Concurrent callers block until the JVM
+     * halts.
+     */
     static synchronized void halt(int exitCode) {
         try {
             haltHook.run();
@@ -46,9 +51,9 @@ final class ProcessExit {
     }
 
     /**
-     * From here on this process ends when a thread of it does for want of memory: others may rely
-     * on that thread. Java itself ends only when its heap is full, and not when there is no room
-     * for another thread or a direct buffer.
+     * Installs a handler that halts the process if any thread dies of an OutOfMemoryError, because
+     * other threads may depend on the dead thread. The JVM exits by itself when the heap is full,
+     * but keeps running when it cannot allocate a thread or a direct buffer.
      */
     static void haltOnOutOfMemory() {
         Thread.setDefaultUncaughtExceptionHandler((thread, thrown) -> {
@@ -63,7 +68,9 @@ final class ProcessExit {
         });
     }
 
-    /** When this process ends in order: those that come before the end of its actors. */
+    /**
+     * Adds a shutdown hook that waits for the actor system to terminate and then flushes the log.
+     */
     static void flushLogAfter(CompletionStage<?> termination) {
         Runtime.getRuntime()
                 .addShutdownHook(
@@ -80,7 +87,10 @@ final class ProcessExit {
                                 }));
     }
 
-    /** Not all of logback is stopped: that would wait for a console that stands still. */
+    /**
+     * Flushes the asynchronous appenders by stopping them. Stopping all of Logback would hang if
+     * the console is blocked.
+     */
     private static void flushLog() {
         if (LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME) instanceof Logger root) {
             root.iteratorForAppenders()

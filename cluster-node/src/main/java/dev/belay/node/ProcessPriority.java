@@ -8,9 +8,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes this process outweigh the guests, so that load does not look like death. The kernel shares
- * the processor between sessions first ("autogroups"); a nice value counts only within one. Guests
- * and storage daemons have sessions of their own, at the usual weight: their leash sees to that.
+ * Gives this process CPU priority over the guests, so that a heavily loaded node is not mistaken
+ * for a failed node.
+ *
+ * <p>Linux first divides CPU time between sessions ("autogroups"). A process's nice value applies
+ * only within its session, so this class changes the nice value of the whole session. Guests and
+ * storage daemons run in their own sessions, which keep the default priority.
  */
 final class ProcessPriority {
     private static final Logger LOG = LoggerFactory.getLogger(ProcessPriority.class);
@@ -23,10 +26,10 @@ final class ProcessPriority {
         raise(AUTOGROUP_FILE);
     }
 
-    /** Says in the log when it cannot; the node runs all the same. */
+    /** Raises the priority, or logs a warning and returns false. */
     static boolean raise(Path autogroupFile) {
         try {
-            // Once only: the kernel takes few such writes a second.
+            // Skip redundant writes, because the kernel rate-limits them.
             if (!Files.readString(autogroupFile).strip().endsWith(" nice " + NICE_VALUE)) {
                 Autogroup.setNice(autogroupFile, NICE_VALUE);
             }

@@ -71,22 +71,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One node in this process, from the journal up: first the journal and the lease, which must not
- * wait for anything else, then the hypervisor, the actors, the cluster, the endpoint.
+ * Starts and wires the Belay node in this process.
+ *
+ * <p>VMs keep running while the process restarts, but a watchdog pauses them when the server's
+ * lease (its short-lived permission to run VMs) expires. Lease renewal therefore starts first,
+ * followed by the journal (the Raft log), the actors, cluster membership and the HTTP API.
  */
 public final class RunningNode {
     private static final Logger LOG = LoggerFactory.getLogger(RunningNode.class);
     private static final int EXIT_JOURNAL_STOPPED = 3;
+    /** The node has lost its Raft data or was removed, so an operator must intervene. */
     private static final int EXIT_CANNOT_REJOIN = 4;
     private static final int EXIT_RESTART = 5;
 
-    /** Several times as long as a renewal takes, and short enough for who starts anew. */
+    /**
+     * How long the node waits for one last lease renewal before it restarts. A renewal normally
+     * takes a fraction of this time.
+     */
     private static final Duration FINAL_RENEWAL_TIMEOUT = Duration.ofSeconds(2);
 
-    /** How long a node that was removed waits until the others know that nothing runs there. */
+    /** How long a removed node waits until the cluster has recorded that the node runs no VMs. */
     private static final Duration LEAVE_TIMEOUT = Duration.ofSeconds(5);
 
-    /** How often the journal is asked for its beginning while a cluster forms. */
+    /** The delay between attempts to read the journal while the cluster forms. */
     private static final Duration FEED_RETRY_DELAY = Duration.ofMillis(500);
 
     private final ActorSystem<?> system;
@@ -102,7 +109,9 @@ public final class RunningNode {
     }
 
     /**
-     * @param machineFactory asked of a server only, before anything else
+     * Starts the node.
+     * @param machineFactory creates the host facilities; called only on a server, before the
+     * journal starts
      */
     public static RunningNode start(
             NodeSettings settings, Function<NodeSettings, Machine> machineFactory) {
@@ -113,10 +122,11 @@ public final class RunningNode {
                         LOG.warn("belay.fencing.agents has an entry for unknown node {}", name));
         ProcessPriority.raise();
         DataDirectory.acquire(settings.dataDir(), settings.self().name().value());
-        // Before anything is said to other nodes.
+        // Encryption must be set up before anything is sent to other nodes.
         var tunnel = LocalTunnel.start(settings);
-        // Before the journal, which takes its time: the leashes of what runs have to be found to be
-        // extended, and until the journal is up others renew the lease.
+        // The journal is slow to start, and the lease of the running VMs could expire in the
+        // meantime. The lease is therefore renewed through other nodes until the local journal is
+        // up.
         var leaseAuthority = new FallbackLeaseAuthority(settings.nodeDirectory(), settings.livenessPorts().node());
         var serverComponents =
                 settings.self().role() == Role.SERVER
@@ -129,7 +139,8 @@ public final class RunningNode {
         BindCheck.requireBindable(endpoint.address(), endpoint.port(), "belay.http.port");
         DataDirectory.recordOwner(settings.dataDir(), settings.self().name().value());
         var journal = startJournal(settings, () -> serverComponents.ifPresent(RunningNode::invalidateDisks));
-        // Not before: Ratis has just set a handler of its own, which says and does nothing.
+        // Do this after starting the journal, because Ratis (the Raft library) installs its own
+        // handler, which ignores uncaught exceptions.
         ProcessExit.haltOnOutOfMemory();
         leaseAuthority.setLocalAuthority(journal);
         livenessPort.setLeaseAuthority(journal);
@@ -173,7 +184,7 @@ public final class RunningNode {
         }
     }
 
-    /** Returns when it is on the disk. */
+    /** Invalidates the local disk copies, and blocks until that change is durable. */
     private static void invalidateDisks(ServerComponents components) {
         components.hypervisor().replicas().invalidateDisks().toCompletableFuture().join();
     }
@@ -185,7 +196,8 @@ public final class RunningNode {
                                 settings.duration("journal.election-timeout-min"),
                                 settings.duration("journal.election-timeout-max"));
         try {
-            // The log holds password hashes, and the screen passwords of adopted VMs.
+            // The journal contains password hashes and the console passwords of VMs that libvirt
+            // defines.
             Files.setPosixFilePermissions(
                     Files.createDirectories(journalSettings.directory()),
                     PosixFilePermissions.fromString("rwx------"));
@@ -251,7 +263,10 @@ public final class RunningNode {
                                 setting));
     }
 
-    /** Last of all: it runs QEMU to ask for its version, and a lease does not wait for that. */
+    /**
+     * Logs the problems on a background thread, because finding them runs QEMU, which must not
+     * delay startup or lease renewal.
+     */
     private static void logHypervisorProblems(ServerInspector inspector) {
         Thread.ofVirtual()
                 .name("hypervisor-problems")
@@ -277,8 +292,9 @@ public final class RunningNode {
                 new IncarnationFile(
                         settings.dataDir().resolve("incarnation"), settings.leaseTerms());
         var epochFloors = new EpochFloorStore(settings.dataDir().resolve("epochs"));
-        // The same boot: replicas of that incarnation may run, so their lease is renewed before
-        // anything else happens.
+        // A lease is granted to one incarnation (generation number) of a server. Unless the machine
+        // has rebooted, VMs may still be running under the saved incarnation, so keep renewing that
+        // lease.
         leaseRenewer.setIncarnation(incarnationToRenew(settings, incarnationFile));
         leaseRenewer.start();
         HostPauseDetector.start(() -> {
@@ -303,8 +319,8 @@ public final class RunningNode {
                                     settings.leaseTerms().toConfigString(),
                                     Manual.pagePath("configuration.md")));
         }
-        // What still runs ends with the lease that it has, unless the journal welcomes it with the
-        // new terms before.
+        // If the lease settings have changed, do not renew the lease. Running VMs then stop when it
+        // expires, unless the cluster admits this server with the new settings before that.
         return previousLeaseTerms.isPresent() ? Incarnation.NONE : incarnation;
     }
 
@@ -468,11 +484,12 @@ public final class RunningNode {
         return new RunningNode(system, wiring);
     }
 
-    /** This node was removed, and runs nothing any more: that is its last word. */
+    /** Reports that this removed node no longer runs any VMs, and then exits. */
     private static void exitAfterRemoval(
             NodeSettings settings, ClusterModel model, Wiring wiring, Tunnel tunnel) {
         LOG.warn("this node was removed from the cluster; exiting");
-        // Raft does without this node now, which may end the process, too.
+        // Tear down the tunnel in a hook, because the journal may also detect the removal and halt
+        // the process first.
         ProcessExit.setHaltHook(tunnel::tearDown);
         var self = settings.self().name();
         wiring.tellServer(self, new ServerNode.Leave());
@@ -481,9 +498,9 @@ public final class RunningNode {
     }
 
     /**
-     * A node that is out of the cluster has nothing to hand over. Its process ends at once and its
-     * supervisor starts it again: what runs here meanwhile has its lease, and halves of pairs live
-     * longer.
+     * Makes the process exit immediately if Pekko downs this node. A downed node has nothing to
+     * hand over, and its supervisor restarts it. Meanwhile, VMs keep running on the current lease.
+     * VMs that run in lockstep on two servers get an additional grace period.
      */
     private static void restartWhenDowned(ActorSystem<?> system, Runnable restart) {
         var shutdown = CoordinatedShutdown.get(system);
@@ -508,13 +525,17 @@ public final class RunningNode {
                     .pairs()
                     .extendForNodeRestart(
                             components.leaseRenewer().heldIncarnation(), LeaseTerms.NODE_RESTART_GRACE.minus(settings.leaseDuration()));
-            // What runs here lives for a whole lease from then on.
+            // Wait for one more renewal, so that the VMs can run for a full lease duration while
+            // the process restarts.
             components.leaseRenewer().awaitGrant(FINAL_RENEWAL_TIMEOUT);
         });
         ProcessExit.halt(EXIT_RESTART);
     }
 
-    /** VMs about which this node decides now. */
+    /**
+     * Returns the VMs whose entity (the actor that makes a VM's decisions) currently runs on this
+     * node.
+     */
     public Set<VmName> coordinatedVms() {
         return wiring.coordinatedVms();
     }

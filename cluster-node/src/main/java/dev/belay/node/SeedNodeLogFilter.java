@@ -5,8 +5,8 @@ import ch.qos.logback.core.filter.Filter;
 import ch.qos.logback.core.spi.FilterReply;
 
 /**
- * Keeps out of the log what Pekko says several times a second while a cluster forms. {@link
- * ClusterJoiner} says once for whom the node waits.
+ * Suppresses a message that Pekko logs several times per second while a cluster forms. The message
+ * is redundant, because {@link ClusterJoiner} already logs why the node is waiting.
  */
 public final class SeedNodeLogFilter extends Filter<ILoggingEvent> {
     private static final String SUPPRESSED_MESSAGE = "Couldn't join seed nodes";

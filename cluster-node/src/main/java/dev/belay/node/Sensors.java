@@ -14,11 +14,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
-/** What looks at the parts of this server; each kind of part has one. */
+/** Creates the health sensors of a server, one for each kind of component. */
 final class Sensors {
     private static final Path FILE_SYSTEM_ROOT = Path.of("/");
 
-    /** A drive that is about to fail takes its time. */
+    /** A failing drive can be slow to respond. */
     private static final Duration SMART_TIMEOUT = Duration.ofSeconds(30);
 
     private Sensors() {}

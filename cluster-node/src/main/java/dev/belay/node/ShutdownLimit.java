@@ -7,14 +7,14 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * How long systemd waits for the node while the machine shuts down.
- *
- * @param extraTime how much longer that is than the four minutes that a shutdown always gets
+ * How long systemd waits for the node to stop during a machine shutdown. The limit is assumed to be
+ * at least four minutes.
+ * @param extraTime how much longer than four minutes systemd waits
  */
 record ShutdownLimit(Duration extraTime) {
     private static final Duration MIN_LIMIT = Duration.ofMinutes(4);
 
-    /** The timeout of the shutdown phase in belay-defaults.conf. */
+    /** Matches the timeout of Belay's coordinated shutdown phase in belay-defaults.conf. */
     private static final Duration MAX_LIMIT = Duration.ofHours(24);
 
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(3);
@@ -22,7 +22,10 @@ record ShutdownLimit(Duration extraTime) {
     private static final Map<String, Long> SECONDS_PER_UNIT =
             Map.of("d", 86_400L, "h", 3600L, "min", 60L, "s", 1L);
 
-    /** Asks systemd, which also cuts the whole reboot or power-off short. Blocks. */
+    /**
+     * Reads the limit from systemd. It is the shortest of three timeouts: those of the node's
+     * service, the reboot job and the power-off job. This method blocks.
+     */
     static ShutdownLimit ofThisMachine() {
         return parse(
                 Tool.run(
@@ -38,7 +41,10 @@ record ShutdownLimit(Duration extraTime) {
                         .output());
     }
 
-    /** Takes the shortest of the time spans, one per line. Other text allows no extension. */
+    /**
+     * Parses one time span per line and uses the shortest. Unparsable text results in the minimum
+     * limit.
+     */
     static ShutdownLimit parse(String timeouts) {
         long shortestSeconds =
                 timeouts.lines()

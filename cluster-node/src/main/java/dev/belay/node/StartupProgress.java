@@ -9,8 +9,8 @@ import java.util.function.LongPredicate;
 import java.util.function.Supplier;
 
 /**
- * This node comes into its cluster: it becomes a member, and reads what happened before. Until then
- * it would tell an earlier state for the present one.
+ * Tracks whether a starting node has joined the cluster and caught up with the journal (the Raft
+ * log). Until then, the node's view of the cluster may be outdated.
  */
 final class StartupProgress implements AutoCloseable {
     private static final Duration RETRY_INTERVAL = Duration.ofMillis(300);
@@ -23,9 +23,9 @@ final class StartupProgress implements AutoCloseable {
     private volatile boolean caughtUp;
 
     /**
-     * @param isMember whether this node is a member now
-     * @param latestOffset asks a majority for the offset of the newest event
-     * @param hasReadUpTo whether this node knows all events up to an offset
+     * Creates the tracker.
+     * @param latestOffset reads the offset of the latest event from a quorum
+     * @param hasReadUpTo tests whether this node has read all events up to an offset
      */
     StartupProgress(BooleanSupplier isMember, Supplier<CompletionStage<Long>> latestOffset, LongPredicate hasReadUpTo) {
         this.isMember = isMember;
@@ -51,7 +51,7 @@ final class StartupProgress implements AutoCloseable {
             }
             caughtUp = true;
         } catch (InterruptedException _) {
-            // The process ends.
+            // The process is shutting down.
         }
     }
 
@@ -60,18 +60,20 @@ final class StartupProgress implements AutoCloseable {
             try {
                 return latestOffset.get().toCompletableFuture().get();
             } catch (ExecutionException _) {
-                // Whoever asks why this node is not ready hears what the journal lacks.
+                // No need to log this: the readiness check reports problems with the journal.
                 Thread.sleep(RETRY_INTERVAL);
             }
         }
     }
 
-    /** Whether this node knows all that had happened when its process began. */
+    /**
+     * Returns whether this node has read all events that were committed before its process started.
+     */
     boolean isCaughtUp() {
         return caughtUp;
     }
 
-    /** What this node still waits for, in a clause; empty: it has arrived. */
+    /** Returns what this node is still waiting for, or empty if it has joined and caught up. */
     Optional<String> notReadyReason() {
         if (!isMember.getAsBoolean()) {
             return Optional.of("not a member of the cluster yet");

@@ -9,9 +9,8 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The journal's feed for who reads it from its beginning. A cluster forms once most voters run, and
- * until then there is nothing to read: that is no failure, and nobody has to hear of it. After the
- * first answer, failures are told.
+ * A {@link JournalFeed} that silently retries failed reads during startup, when Raft may not have a
+ * quorum yet. After the first successful read, failures are passed to the caller.
  */
 final class StartupRetryingFeed implements JournalFeed, AutoCloseable {
     private final JournalFeed delegate;
@@ -49,7 +48,7 @@ final class StartupRetryingFeed implements JournalFeed, AutoCloseable {
         return delegate.onAppend(listener);
     }
 
-    /** The journal ends with this process, and does not come back. */
+    /** Stops retrying, because the journal is shutting down with this process. */
     @Override
     public void close() {
         shouldRetry = false;

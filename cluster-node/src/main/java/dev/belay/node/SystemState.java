@@ -6,14 +6,19 @@ import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Whether this whole machine is being shut down, or only the node's process, as systemd says. */
+/**
+ * Queries systemd to find out whether the whole machine is shutting down, or only the node process.
+ */
 final class SystemState {
     private static final Logger LOG = LoggerFactory.getLogger(SystemState.class);
     private static final long TIMEOUT_SECONDS = 3;
 
     private SystemState() {}
 
-    /** False where there is no systemd. Blocks for some milliseconds. */
+    /**
+     * Returns whether the machine is shutting down. Returns false if systemd is unavailable. This
+     * method blocks briefly.
+     */
     static boolean isMachineShuttingDown() {
         var command = List.of("systemctl", "is-system-running");
         var result = Tool.run(Duration.ofSeconds(TIMEOUT_SECONDS), command);

@@ -11,25 +11,26 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * Sees to it that every VM has somebody who decides about it while something of it runs or is
- * waited for: its entity ends with its node, and begins anew when it hears something. Whoever leads
- * the journal looks. A VM that is stopped costs nothing.
- *
- * @param activeVms VMs that need somebody who decides
- * @param isEntityLocal whether that is on this node; nothing is known of the others
- * @param activate of one that is awake already it changes nothing
+ * Ensures that every active VM has a running entity, the sharded actor that makes the VM's
+ * decisions. After its node fails, an entity restarts only when it receives a message. The Raft
+ * leader therefore sends messages to the entities periodically. Stopped VMs need no entity.
+ * @param isEntityLocal tests whether a VM's entity runs on this node. There is no such test for
+ * other nodes, so their entities always get a message.
+ * @param activate starts a VM's entity; has no effect if the entity is already running
  */
 record VmEntityActivator(
         BooleanSupplier isLeader,
         Supplier<Collection<Present>> activeVms,
         Predicate<VmName> isEntityLocal,
         Consumer<VmName> activate) {
-    /** So that one of which there is news does not have to wait until all others have begun. */
+    /**
+     * Entities start in batches, so that an entity with an urgent request is not queued behind all
+     * the others.
+     */
     private static final int BATCH_SIZE = 50;
 
     private static final Duration BATCH_DELAY = Duration.ofMillis(100);
 
-    /** The most important first. */
     private static final Comparator<Present> HIGHEST_PRIORITY_FIRST =
             Comparator.comparingInt((Present vm) -> -vm.vm().spec().priority())
                     .thenComparing(vm -> vm.vm().spec().name().value());

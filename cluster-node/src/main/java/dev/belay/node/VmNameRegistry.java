@@ -12,11 +12,11 @@ import java.util.function.Predicate;
 import org.apache.pekko.persistence.typed.PersistenceId;
 
 /**
- * Which names VMs have or had. To ask an entity starts it, and may give its name a place among the
- * nodes for as long as they run: nobody is to be asked about a name that was only mistyped.
- *
- * @param isKnownLocally whether this node has read of it
- * @param isInJournal whether the journal has anything of it, by the word of a majority
+ * Checks whether a VM with a given name has ever existed. Callers check this before they send a
+ * message to the VM's sharded entity. Otherwise a mistyped name would start an entity, and might
+ * allocate a shard that is never released.
+ * @param isKnownLocally tests whether the local read model has the VM
+ * @param isInJournal tests whether the Raft log has any event for the VM; needs a quorum
  */
 record VmNameRegistry(Predicate<VmName> isKnownLocally, Function<VmName, CompletionStage<Boolean>> isInJournal) {
     static VmNameRegistry of(ClusterModel model, RaftJournal journal) {
@@ -25,7 +25,11 @@ record VmNameRegistry(Predicate<VmName> isKnownLocally, Function<VmName, Complet
                 vm -> journal.hasEvents(PersistenceId.of(VmEntity.KEY.name(), vm.value()).id()));
     }
 
-    /** Fails while there is no quorum: another node may have created it a moment ago. */
+    /**
+     * Returns whether the VM has ever existed. A VM that is unknown locally may have just been
+     * created through another node, so the Raft log is consulted. That step fails if there is no
+     * quorum.
+     */
     CompletionStage<Boolean> contains(VmName vm) {
         return isKnownLocally.test(vm) ? CompletableFuture.completedFuture(true) : isInJournal.apply(vm);
     }

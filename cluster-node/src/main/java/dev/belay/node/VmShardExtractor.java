@@ -16,24 +16,26 @@ import org.apache.pekko.cluster.sharding.typed.ShardingEnvelope;
 import org.apache.pekko.cluster.sharding.typed.ShardingMessageExtractor;
 
 /**
- * Which VMs are decided about at the same place. A witness decides about all, so a few groups will
- * do, and they are elsewhere at once however many VMs there are. Where every voter runs VMs each VM
- * is a group of its own: its server must not decide about it (safety.md 25).
+ * Maps VM entities to shards. An entity is the actor that makes the decisions for one VM.
  *
- * <p>A VM's group must never change, or two would decide about it. Where the configuration names
- * the voters they never do. Where voters come and go, each VM always is a group of its own.
+ * <p>If the cluster has a witness (a voter that runs no VMs), the witness hosts all entities. The
+ * VMs then share a few shards, which keeps relocation fast even with many VMs. Without a witness,
+ * each VM has its own shard, so that the entity and the VM can run on different servers (safety.md
+ * 25).
+ *
+ * <p>A VM's shard must never change, or the VM could have two entities. VMs therefore share shards
+ * only if the node list is static, so that no witness can be added or removed at runtime.
  */
 final class VmShardExtractor
         extends ShardingMessageExtractor<ShardingEnvelope<VmEntity.Message>, VmEntity.Message> {
-    /** More than there are voters: while there is no witness each of them has some. */
+    /**
+     * Exceeds the number of voters, so that each voter hosts some shards while the witness is down.
+     */
     private static final int SHARD_COUNT = 10;
 
     private final ClusterModel model;
     private final boolean hasStaticWitness;
 
-    /**
-     * @param hasDynamicMembership whether voters come and go
-     */
     VmShardExtractor(NodeDirectory nodeDirectory, ClusterModel model, boolean hasDynamicMembership) {
         this.model = model;
         this.hasStaticWitness =
@@ -69,7 +71,10 @@ final class VmShardExtractor
                 : singleVmInfo(model.vm(new VmName(shardId)));
     }
 
-    /** In a moment it is over. What may take for ever does not keep a whole group. */
+    /**
+     * Returns whether the VM will soon leave its current state. Only such a state may delay the
+     * relocation of a shared shard. Otherwise a single VM could block the relocation indefinitely.
+     */
     private boolean isInBriefTransition(VmState state) {
         return switch (state) {
             case VmState.Placing _, VmState.Starting _, VmState.GoingSolo _ -> true;

@@ -48,8 +48,11 @@ import org.apache.pekko.actor.typed.javadsl.AskPattern;
 import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
 
 /**
- * Who talks to whom: entities to entities by sharding, entities to servers by their well-known
- * path.
+ * Connects the entities to the rest of the node. An entity is the sharded actor that makes the
+ * decisions for one VM or server.
+ *
+ * <p>Messages to other entities are routed through cluster sharding. Messages to a server's local
+ * actors are sent to well-known actor paths.
  */
 final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
@@ -66,9 +69,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     private final Set<VmName> coordinatedVms = ConcurrentHashMap.newKeySet();
     private volatile CachedCandidates cachedCandidates = new CachedCandidates(-1, List.of());
 
-    /**
-     * @param changeCount how many the model had seen before
-     */
+    /** The cache entry is valid until the model's change count increases. */
     private record CachedCandidates(long changeCount, List<FailoverCandidates.Candidate> candidates) {}
 
     Wiring(
@@ -116,7 +117,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
         }
     }
 
-    /** VMs about which this node decides now. */
+    /** Returns the VMs whose entity currently runs on this node. */
     Set<VmName> coordinatedVms() {
         return Collections.unmodifiableSet(coordinatedVms);
     }
@@ -149,7 +150,11 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
         tellServer(server, new ServerNode.AdmissionRefused(reason));
     }
 
-    /** This node's own, the cluster's and every server's: a witness is not asked for its own. */
+    /**
+     * Returns the longest time that any lease may take to expire. It considers the lease settings
+     * of this node, the cluster and all servers. Other witnesses (nodes without VMs) are left out,
+     * because their settings are not recorded.
+     */
     @Override
     public Duration longestLeaseWait() {
         var serverTerms =
@@ -254,12 +259,12 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
                 .tell(new ServerEntity.DeliverInput(input));
     }
 
-    /** Lost when the server is away; every order is repeated until it is answered. */
+    /** Sends a message that may be lost. Senders repeat each command until it is acknowledged. */
     void tellServer(ServerName server, ServerNode.Message message) {
         nodeDirectory.node(server).ifPresent(node -> serverActor(node).tell(message));
     }
 
-    /** Lost when the server is away; halves say again and again that they are there. */
+    /** Sends a message that may be lost. This is acceptable because heartbeats are periodic. */
     void tellPairHeartbeats(ServerName server, PairHeartbeats.RemoteMessage message) {
         if (clusterVersion.getAsInt() == ClusterVersion.FIRST) {
             tellServer(server, LegacyPairMessages.of(message));
@@ -274,7 +279,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
                                 .tell(message));
     }
 
-    /** Best effort; it is repeated for as long as it matters. */
+    /** Sends a message that may be lost. Senders repeat the message as long as it is relevant. */
     void tellUplinkFailover(ServerName server, UplinkFailoverActor.Message message) {
         nodeDirectory
                 .node(server)
@@ -284,8 +289,9 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     /**
-     * Servers that may lead the guests of this one around. First those that have copies of them, as
-     * they go there when they have to leave.
+     * Returns the servers that can relay VM traffic if this server's uplink (its client-facing NIC)
+     * fails. Servers with the most copies of this server's VMs come first, because the VMs would
+     * migrate there.
      */
     List<ServerName> uplinkHelpers() {
         var copyCountByServer =
@@ -306,7 +312,10 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
                 .toList();
     }
 
-    /** VMs that this server may have to take; the same list for as long as nothing changes. */
+    /**
+     * Returns the VMs that could fail over to this server. The same list instance is returned until
+     * the model changes.
+     */
     List<FailoverCandidates.Candidate> failoverCandidates() {
         long changeCount = model.changeCount();
         if (cachedCandidates.changeCount() != changeCount) {
@@ -316,14 +325,15 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
         return cachedCandidates.candidates();
     }
 
-    /**
-     * The server's actor by its path alone: whichever process of that node is up gets the message.
-     */
+    /** Resolves a server's actor by path only, so the reference survives restarts of that node. */
     public ActorRef<ServerNode.Message> serverActor(NodeDirectory.Node node) {
         return resolveActor(node, ServerNode.ACTOR_NAME);
     }
 
-    /** That part of each server which cuts it off for a drill. */
+    /**
+     * Returns a gateway to each server's {@link DrillActor}, which disconnects the server to test
+     * failover.
+     */
     DrillRunner.DrillActorGateway drillActorGateway() {
         return new DrillRunner.DrillActorGateway() {
             @Override

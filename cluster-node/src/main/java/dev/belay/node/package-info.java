@@ -1,4 +1,4 @@
-/** The node process: startup, wiring, the list of features, and shutdown. */
+/** Starts the node process, wires its components and features together, and shuts it down. */
 @NullMarked
 package dev.belay.node;
 

@@ -13,7 +13,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Keeps guests off a KVM that QEMU would choose although it cannot run them. Thread-safe. */
+/**
+ * Chooses between KVM and emulation. QEMU uses KVM whenever it can open the device, even if KVM
+ * cannot run guests. This class detects that case and falls back to emulation. Thread-safe.
+ */
 final class AcceleratorSelector {
     private static final Logger log = LoggerFactory.getLogger(AcceleratorSelector.class);
 
@@ -29,7 +32,10 @@ final class AcceleratorSelector {
         return canEmulate() && kvmFailure(build).isPresent() ? settings.withAccel("tcg") : settings;
     }
 
-    /** Returns why a KVM that is configured and opens does not work. Blocks likewise. */
+    /**
+     * Returns why the KVM test failed. Returns empty if KVM works, is not configured or cannot be
+     * opened. Blocks while KVM is being tested.
+     */
     Optional<String> kvmFailure(QemuBuild build) {
         return settings.prefersKvm() && KvmCheck.canOpenDevice()
                 ? kvmFailureByBuild.computeIfAbsent(build, this::testKvm)
@@ -40,7 +46,10 @@ final class AcceleratorSelector {
         return settings.accel().contains("tcg");
     }
 
-    /** A success holds until the next boot, so that a restarted node can start VMs at once. */
+    /**
+     * Runs a test guest. A success is recorded until the next boot, so that a restarted node can
+     * start VMs immediately.
+     */
     private Optional<String> testKvm(QemuBuild build) {
         var check = KvmCheck.of(settings.qemuBinary());
         if (check.isEmpty()) {

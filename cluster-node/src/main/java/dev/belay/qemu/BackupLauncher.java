@@ -21,12 +21,15 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 
-/** Begins backups: one of a VM at a time, as two would need the same names. */
+/**
+ * Starts backups on this server. Only one backup per VM can run at a time, because concurrent
+ * backups would use the same object names in QEMU.
+ */
 final class BackupLauncher {
-    /** Each has threads that a target may hold up for ever. */
+    /** Limited because an unresponsive backup target can block a backup's threads forever. */
     private static final int MAX_CONCURRENT_BACKUPS = 8;
 
-    /** Whoever asked waits a little longer than this. */
+    /** Slightly shorter than the requester's timeout. */
     private static final Duration WORK_QUEUE_TIMEOUT = Duration.ofSeconds(3);
 
     private final HypervisorContext context;
@@ -38,7 +41,10 @@ final class BackupLauncher {
         this.pairs = pairs;
     }
 
-    /** Whether a backup or resize holds the VM's disks, or retention is still to be applied. */
+    /**
+     * Returns whether a backup or resize is using the VM's disks, or a finished backup has yet to
+     * delete the expired backups.
+     */
     boolean isBusy(VmName vm) {
         return context.vmsInBackupOrResize().contains(vm)
                 || recentBackups.entrySet().stream()
@@ -47,7 +53,8 @@ final class BackupLauncher {
     }
 
     /**
-     * Runs on a thread of its own: all virtual ones together stand still with a few dead targets.
+     * Starts the backup on a platform thread. With virtual threads, a few unresponsive backup
+     * targets could block every carrier thread.
      */
     CompletionStage<GuestChannel> start(BackupJob job) {
         var result = new CompletableFuture<GuestChannel>();
@@ -157,9 +164,10 @@ final class BackupLauncher {
     }
 
     /**
-     * Nothing of the VM's disks is made or taken away meanwhile. A half whose partner is silent may
-     * be about to write its newest bytes back, without waiting for a turn: what is taken then may
-     * be half of both.
+     * Takes the snapshot on the VM's work queue, so that no disk is added or removed meanwhile. The
+     * queue does not cover a failover: a replicated VM that has lost its peer server may start
+     * writing back its latest data at any time. A snapshot could then mix old and new data, so it
+     * is rejected.
      */
     private void snapshotOnWorkQueue(RunRight runRight, Runnable takeSnapshot) throws IOException {
         boolean executed =

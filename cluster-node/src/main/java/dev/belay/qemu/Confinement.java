@@ -10,11 +10,18 @@ import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Decides whether the processes that start on this server are confined. Thread-safe. */
+/**
+ * Decides whether new QEMU and storage daemon processes on this server are confined, that is, run
+ * with reduced privileges instead of as root. Their parent, the watchdog process, applies the
+ * confinement. Thread-safe.
+ */
 public final class Confinement {
     private static final Logger log = LoggerFactory.getLogger(Confinement.class);
 
-    /** Older nodes write no grants, so after a rollback a confined VM could not get a mirror. */
+    /**
+     * Older Belay versions do not grant file access to confined processes, so after a downgrade the
+     * disks of a confined VM could not be mirrored.
+     */
     public static final int MIN_CLUSTER_VERSION = 3;
 
     private static final Pattern OVERLOAD_ERROR =
@@ -30,7 +37,10 @@ public final class Confinement {
         this.clusterVersion = clusterVersion;
     }
 
-    /** Blocks briefly, until confinement has worked once. */
+    /**
+     * Returns whether to confine a new process. Until confinement has worked once, each call blocks
+     * briefly to test it.
+     */
     boolean shouldConfine() {
         if (!settings.confinement().enabled() || clusterVersion.getAsInt() < MIN_CLUSTER_VERSION) {
             return false;
@@ -47,7 +57,10 @@ public final class Confinement {
         return verified;
     }
 
-    /** Runs both programs confined, and returns why that fails. Blocks. */
+    /**
+     * Tests confinement on QEMU and the storage daemon, and returns the error if either fails to
+     * run. This method blocks.
+     */
     public static Optional<String> findProblem(QemuSettings settings) {
         for (var program : List.of(settings.qemuBinary(), settings.storageDaemon())) {
             var result =
@@ -61,7 +74,8 @@ public final class Confinement {
                                     program.toString(),
                                     "--version"));
             if (result.status() < 0 || OVERLOAD_ERROR.matcher(result.output()).find()) {
-                // An overloaded server is no reason to run a VM as root.
+                // The failure is transient, so throw instead of falling back to running the VM as
+                // root.
                 throw new HypervisorException(
                         "Cannot test confinement: " + result.errorMessage(), true);
             }

@@ -19,11 +19,14 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs this server's part of {@code belay vm verify}, once per VM at a time. */
+/**
+ * Runs this server's part of {@code belay vm verify}, which compares a VM's disks with their copies
+ * on a second server. Only one verification per VM can run at a time.
+ */
 final class DiskVerificationRunner {
     private static final Logger log = LoggerFactory.getLogger(DiskVerificationRunner.class);
 
-    /** How long a repair waits while no resync is running. */
+    /** How long a repair waits for a resync to start before it gives up. */
     private static final Duration RESYNC_START_TIMEOUT = Duration.ofMinutes(2);
 
     private static final Duration LOSS_DETECTION_TIMEOUT = Duration.ofSeconds(2);
@@ -36,7 +39,10 @@ final class DiskVerificationRunner {
         this.pairs = pairs;
     }
 
-    /** Call it in the VM's turn. */
+    /**
+     * Starts the verification. The primary runs the comparison, while the secondary only provides
+     * checksums. Must be called on the VM's work queue.
+     */
     GuestChannel start(RunRight runRight, boolean repair) throws IOException {
         var member =
                 pairs.find(runRight)
@@ -62,7 +68,7 @@ final class DiskVerificationRunner {
         return new ProgressChannel(job);
     }
 
-    /** Returns a problem for each VM on this server whose copies are known to differ. */
+    /** Returns a problem report for each local VM whose two disk copies are known to differ. */
     List<Concern> concerns() {
         return context.replicas().all().stream()
                 .flatMap(replica -> pairs.find(replica.runRight()).stream())
@@ -96,7 +102,10 @@ final class DiskVerificationRunner {
         job.send(result);
     }
 
-    /** A read fails a moment before the loss of its copy is noticed. */
+    /**
+     * Returns the error message for the user. If replication broke down, the verification fails
+     * shortly before the breakdown is detected, so this method waits briefly for the detection.
+     */
     private String describeFailure(PairMember member, Exception failure, ProgressJob job) {
         boolean replicationWasInterrupted =
                 !job.isCanceled()

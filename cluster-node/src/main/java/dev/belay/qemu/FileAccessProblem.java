@@ -11,12 +11,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Says why this node cannot read a file that a specification names, and what to do. */
+/** Explains why this node cannot read a user-specified file, and suggests a fix. */
 final class FileAccessProblem {
     private static final List<Path> PER_PROCESS_PATHS =
             List.of(Path.of("/proc"), Path.of("/dev/fd"), Path.of("/dev/stdin"));
 
-    /** The bits of a file's mode that tell its kind, and those of a disk. */
+    /** The bits of a file's mode that hold the file type ({@code S_IFMT} in inode(7)). */
     private static final int FILE_TYPE_MASK = 0xF000;
 
     private static final int BLOCK_DEVICE_TYPE = 0x6000;
@@ -24,8 +24,8 @@ final class FileAccessProblem {
     private FileAccessProblem() {}
 
     /**
-     * @param description the file is, with an article
-     * @return empty: it can be read
+     * Returns the problem, or empty if the file is readable.
+     * @param description the opening words of the message, such as "The file"
      */
     static Optional<String> of(String description, Path file) {
         var subject = description + " " + Tool.shellQuote(file.toString());

@@ -10,16 +10,23 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Until when the quorum lets this server run what it runs, for each of its incarnations. */
+/**
+ * Holds the lease deadline of each incarnation (generation) of this server. A lease is the quorum's
+ * time-limited permission to run VMs.
+ */
 final class GrantedLeases {
-    /** Instead of a deadline. The incarnation stays known, so that it can be declared over. */
+    /**
+     * Marks an invalidated lease. The entry is kept so that {@link #endAllIncarnations} still
+     * covers its incarnation.
+     */
     private static final long NO_DEADLINE = 0;
 
     private final Duration watchdogKillBudget;
     private final Map<Incarnation, Long> deadlines = new ConcurrentHashMap<>();
 
     /**
-     * Incarnations that a clean ended: nothing of them starts or is extended again (safety.md 1).
+     * Incarnations that the server ended by killing all its VMs. They never start a VM or accept a
+     * lease again (safety.md 1).
      */
     private final Set<Incarnation> endedIncarnations = ConcurrentHashMap.newKeySet();
 
@@ -28,8 +35,9 @@ final class GrantedLeases {
     }
 
     /**
-     * @param deadline on CLOCK_BOOTTIME
-     * @return false when the incarnation is over
+     * Records a lease grant.
+     * @param deadline in nanoseconds on CLOCK_BOOTTIME
+     * @return false if the incarnation has ended
      */
     boolean grant(Incarnation incarnation, long deadline) {
         if (hasEnded(incarnation)) {
@@ -44,7 +52,10 @@ final class GrantedLeases {
                 .filter(deadline -> deadline != NO_DEADLINE);
     }
 
-    /** The deadline of the right's lease; refuses when that is over or as good as over. */
+    /**
+     * Returns the lease deadline of the run right's incarnation. Throws if the lease has expired or
+     * is about to expire.
+     */
     long requireValid(RunRight runRight) {
         var deadline = hasEnded(runRight.incarnation()) ? null : deadlines.get(runRight.incarnation());
         if (deadline == null || deadline - BootClock.nanos() < 2 * watchdogKillBudget.toNanos()) {
@@ -58,7 +69,7 @@ final class GrantedLeases {
         return deadline;
     }
 
-    /** What was granted so far counts no more; the next grant does. */
+    /** Invalidates all leases granted so far. Later grants are still accepted. */
     void invalidateAll() {
         deadlines.replaceAll((_, _) -> NO_DEADLINE);
     }

@@ -14,10 +14,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntSupplier;
 
 /**
- * What starting, ending, pairing and looking have in common on one server.
- *
- * @param vmsInBackupOrResize VMs of which a backup is on its way
- * @param vmsInVerification VMs whose disk copies are being compared
+ * Holds the services and state shared by the components of one {@link QemuHypervisor}.
+ * @param vmsInVerification the VMs whose disks are being compared with their mirrors
  */
 record HypervisorContext(
         QemuSettings settings,

@@ -28,15 +28,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes an image of the cluster of somebody's file. If its job is canceled, nothing of it is left.
+ * Imports a disk image or ISO file from this server into the cluster's image store. A canceled
+ * import leaves no files behind.
  */
 final class ImageFileImport {
     private static final Logger log = LoggerFactory.getLogger(ImageFileImport.class);
 
-    /** What is left of the hundred is for the sum. */
+    /** The conversion's share of the reported progress. The remainder is for the checksum. */
     private static final int CONVERSION_PERCENT = 80;
 
-    /** If measuring a file takes longer, a lack of space is reported in the stream instead. */
+    /**
+     * How long the client's response may be delayed while the required space is calculated. After
+     * that, the job starts, and insufficient space is reported as a job failure.
+     */
     private static final Duration MAX_RESPONSE_DELAY = Duration.ofSeconds(10);
 
     private final QemuSettings settings;
@@ -63,11 +67,11 @@ final class ImageFileImport {
     }
 
     /**
-     * Returns when there is an image, or nothing of it.
-     *
-     * @param onStarted gets the job once it is known that the file can become one. Otherwise this
-     *     fails with what is wrong
-     * @param clientTimeout if nobody reads the job by then, whoever asked was told that it failed
+     * Runs the import and blocks until it has succeeded or been cleaned up. Errors are thrown until
+     * {@code onStarted} is called, and are reported through the job afterward.
+     * @param onStarted receives the job once the file has passed the initial checks
+     * @param clientTimeout how long to wait for the client to read the job's progress. After that,
+     * the client has already received an error, so the import is aborted.
      */
     void run(Consumer<ProgressJob> onStarted, Duration clientTimeout)
             throws IOException, InterruptedException {
@@ -133,7 +137,9 @@ final class ImageFileImport {
         }
     }
 
-    /** Reports a phase that takes the job from one percentage to another. */
+    /**
+     * Reports the progress of one phase, scaled to that phase's range of the overall percentage.
+     */
     private void reportProgress(int fromPercent, int toPercent, long doneBytes, long totalBytes) {
         throwIfCanceled();
         var count = new ByteCount(doneBytes, totalBytes);
@@ -198,7 +204,8 @@ final class ImageFileImport {
                         written.bytes(),
                         Math.toIntExact(Math.ceilDiv(source.virtualSize(), QemuImg.MIB)));
         throwIfCanceled();
-        // The same image may be here already, and in use.
+        // An identical image may already be in use on this server. It must not be deleted if the
+        // cluster refuses the import.
         boolean isNew = !Files.exists(images.paths().file(image));
         images.commit(partialFile, image);
         var refusal = admission.register(image);

@@ -21,7 +21,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
-/** Reads the load counters of this server and of the VMs that it runs. Blocks. */
+/**
+ * Reads the CPU, memory, disk and network counters of this server and its VMs. {@link #read} is a
+ * blocking call.
+ */
 record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
     private static final double TICKS_PER_SECOND = 100;
     private static final long SECTOR_BYTES = 512;
@@ -50,7 +53,7 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
                                         Thread::startVirtualThread));
             }
         }
-        // A VM that does not answer has a gap in its history.
+        // Ignore failed queries. They only leave a gap in that VM's load history.
         CompletableFuture.allOf(queries.toArray(CompletableFuture[]::new))
                 .handle((_, _) -> true)
                 .join();
@@ -67,7 +70,8 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
     private static LoadHistory.Counters serverCounters(Map<String, Traffic> trafficByDevice) throws IOException {
         var stat = Files.readAllLines(Path.of("/proc/stat"));
         var cpuTicks = parseNumbers(stat.getFirst().substring("cpu".length()));
-        // User, nice, system, interrupts and soft interrupts. Guest time is part of the first two.
+        // Sum the user, nice, system, irq and softirq columns. Guest time is already included in
+        // user and nice.
         long busyTicks = cpuTicks[0] + cpuTicks[1] + cpuTicks[2] + cpuTicks[5] + cpuTicks[6];
         long cpuCount = stat.stream().filter(line -> line.startsWith("cpu")).count() - 1;
         var meminfo = Files.readAllLines(Path.of("/proc/meminfo"));
@@ -75,7 +79,8 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
         long bytesWritten = 0;
         for (var line : Files.readAllLines(Path.of("/proc/diskstats"))) {
             var fields = line.strip().split(" +", -1);
-            // Partitions and stacked devices would count the same I/O again.
+            // Count only physical disks. Partitions and stacked devices would report the same I/O
+            // again.
             if (Files.exists(Path.of("/sys/block", fields[2], "device"))) {
                 bytesRead += Long.parseLong(fields[5]) * SECTOR_BYTES;
                 bytesWritten += Long.parseLong(fields[9]) * SECTOR_BYTES;
@@ -115,7 +120,8 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
             var stat = Files.readString(procDirectory.resolve("stat"));
             var fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
             long ticks = Long.parseLong(fields[11]) + Long.parseLong(fields[12]);
-            // What a tap receives, the guest has sent.
+            // The directions are swapped below, because a tap receives the traffic that the guest
+            // sends.
             var tapTraffic = sum(replica.taps(), trafficByDevice);
             return Optional.of(
                     new LoadHistory.Counters(
@@ -131,7 +137,7 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
                             tapTraffic.sent(),
                             tapTraffic.received()));
         } catch (IOException _) {
-            // It has just ended.
+            // The process has just exited.
             return Optional.empty();
         }
     }

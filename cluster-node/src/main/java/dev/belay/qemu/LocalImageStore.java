@@ -36,29 +36,41 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * {@link ImageStore} in a folder beside the disks. A file there gets the name by which VMs find it
- * when all of its bytes are on the disk, so no VM starts with half an image.
+ * Stores this server's copies of the cluster's images in a directory next to the VM disks. A file
+ * gets its final name only when all of its bytes are on disk, so no VM starts from a partial image.
  */
 final class LocalImageStore implements ImageJobs {
     private static final Logger log = LoggerFactory.getLogger(LocalImageStore.class);
     private static final String PARTIAL_SUFFIX = ".unfinished";
     private static final String DAMAGED_SUFFIX = ".damaged";
 
-    /** Somebody may just be making a VM of an image that somebody else has removed. */
+    /**
+     * How long an unused image is kept. A VM creation may still be reading an image that was just
+     * removed from the cluster.
+     */
     private static final Duration UNUSED_RETENTION = Duration.ofMinutes(1);
 
-    /** The journal may lie on the same disk, and guests write to it. */
+    /** Reserved for the cluster log and the guests, which may write to the same disk. */
     private static final long MIN_FREE_BYTES = 1L << 30;
 
     private static final int MAX_CONCURRENT_SENDS = 2;
 
-    /** Includes the images that wait in the queue, and leaves room for all finished uploads. */
+    /**
+     * The limit includes queued imports. It is high enough that all concurrent uploads can be
+     * imported when they finish.
+     */
     private static final int MAX_CONCURRENT_IMPORTS = 8;
 
-    /** The folder for images of an earlier cluster. Their names have their sums, so all fit in. */
+    /**
+     * Image file names contain their checksums, so images of several previous clusters cannot
+     * collide here.
+     */
     private static final String PREVIOUS_CLUSTER_DIRECTORY = "before-this-cluster";
 
-    /** Whoever asks for an image listens at once, unless the answer came too late for them. */
+    /**
+     * How long an import waits for its client to read the progress. A client does so immediately,
+     * unless its request has already timed out.
+     */
     private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(30);
 
     private final QemuSettings settings;
@@ -68,21 +80,24 @@ final class LocalImageStore implements ImageJobs {
     private final Semaphore sendPermits = new Semaphore(MAX_CONCURRENT_SENDS);
     private final Semaphore importPermits = new Semaphore(MAX_CONCURRENT_IMPORTS);
 
-    /** Files that are being written. Those of earlier processes are not among them. */
+    /**
+     * Files that this process is writing. Any other partial file was left by an earlier process.
+     */
     private final Set<Path> activePartialFiles = ConcurrentHashMap.newKeySet();
 
-    /** Since when nobody needs a file. */
+    /** When each file was first found to be unused. */
     private final Map<Path, TimeMark> unusedSince = new ConcurrentHashMap<>();
 
+    /**
+     * Maps each image's reference (its file name) to the reason why the image is missing from this
+     * server. An empty string means that the image is present.
+     */
     private final Map<String, String> missingReasons = new ConcurrentHashMap<>();
 
     LocalImageStore(QemuSettings settings, BulkQueue bulkQueue) {
         this(settings, bulkQueue, directory -> directory.toFile().getUsableSpace());
     }
 
-    /**
-     * @param freeBytes tells how many bytes are free where a folder lies
-     */
     LocalImageStore(QemuSettings settings, BulkQueue bulkQueue, ToLongFunction<Path> freeBytes) {
         this.bulkQueue = bulkQueue;
         this.settings = settings;
@@ -103,9 +118,9 @@ final class LocalImageStore implements ImageJobs {
         return Map.copyOf(missingReasons);
     }
 
-    // --- Made here -----------------------------------------------------------------------------
+    // --- Import ---
 
-    /** Uses a thread of its own, as the file may lie on storage that hangs. */
+    /** Runs the import on a dedicated thread, because the file may be on storage that hangs. */
     @Override
     public CompletionStage<ProgressJob> add(String name, String file, Registrar admission) {
         if (!importPermits.tryAcquire()) {
@@ -137,7 +152,7 @@ final class LocalImageStore implements ImageJobs {
         return startedJob;
     }
 
-    // --- Between servers -----------------------------------------------------------------------
+    // --- Transfer between servers ---
 
     @Override
     public CompletionStage<GuestChannel> read(ClusterImage image) {
@@ -192,9 +207,12 @@ final class LocalImageStore implements ImageJobs {
         }
     }
 
-    // --- Files ---------------------------------------------------------------------------------
+    // --- Files ---
 
-    /** A name for a file that nobody takes away while it is being written. */
+    /**
+     * Returns a temporary path that is exempt from cleanup until {@link #discardPartialFile} is
+     * called.
+     */
     Path newPartialFile() throws IOException {
         Files.createDirectories(paths.root());
         var partialFile = paths.root().resolve(UUID.randomUUID() + PARTIAL_SUFFIX);
@@ -203,8 +221,8 @@ final class LocalImageStore implements ImageJobs {
     }
 
     /**
-     * Looks again while a file is being written: guests write to the same disk, and so does whoever
-     * makes another image.
+     * Checks the free space again during a write, because guests and other imports use the same
+     * disk.
      */
     void recheckFreeSpace(ByteCount written) {
         requireFreeSpace(written.percent() < 100 ? written.total() / 100 : 0);
@@ -225,9 +243,9 @@ final class LocalImageStore implements ImageJobs {
         }
     }
 
-    /** From here on VMs find it, also after a power cut. */
+    /** Renames the partial file durably, which makes the image available to VMs. */
     void commit(Path partialFile, ClusterImage image) throws IOException {
-        // The same bytes may have lain here before, and been needed by nobody.
+        // An identical image may have been stored here before and marked as unused.
         unusedSince.remove(paths.file(image));
         Files.move(partialFile, paths.file(image), StandardCopyOption.ATOMIC_MOVE);
         DurableFile.force(paths.root());
@@ -235,21 +253,21 @@ final class LocalImageStore implements ImageJobs {
         missingReasons.put(image.reference(), "");
     }
 
-    /** Takes away what is left of an unfinished file. */
     void discardPartialFile(Path partialFile) throws IOException {
         Files.deleteIfExists(partialFile);
         activePartialFiles.remove(partialFile);
     }
 
-    /** The cluster does not take it. */
+    /** Deletes an image that the cluster has rejected. */
     void delete(ClusterImage image) throws IOException {
         Files.deleteIfExists(paths.file(image));
         missingReasons.remove(image.reference());
     }
 
     /**
-     * Sets aside images of an earlier cluster: this one's journal does not know them, so they would
-     * be deleted. The folder itself may be a disk of its own, and stays.
+     * Moves images from a cluster that this server has left into a subdirectory. The current
+     * cluster has no record of them, so they would otherwise be deleted. The image directory itself
+     * is not moved, because it may be a mount point.
      */
     void archivePreviousClusterImages() throws IOException {
         if (!Files.isDirectory(paths.root())) {
@@ -273,6 +291,10 @@ final class LocalImageStore implements ImageJobs {
         }
     }
 
+    /**
+     * Returns whether the image's file exists and has the expected size. A file of the wrong size
+     * is renamed to mark it as damaged.
+     */
     private boolean verifySizeOrQuarantine(ClusterImage image) throws IOException {
         var file = paths.file(image);
         if (!Files.exists(file)) {
@@ -280,7 +302,7 @@ final class LocalImageStore implements ImageJobs {
         }
         long bytes = Files.size(file);
         if (bytes != image.bytes()) {
-            // Set aside, because no other server may have a better copy.
+            // Keep the damaged file, in case no other server has a better copy.
             var damagedFile = Files.move(file, Path.of(file + DAMAGED_SUFFIX), StandardCopyOption.ATOMIC_MOVE);
             log.warn(
                     "{} has {} bytes instead of {}: fetching the image again",

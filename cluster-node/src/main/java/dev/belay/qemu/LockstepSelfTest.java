@@ -26,29 +26,29 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Whether this build of QEMU was seen to run a VM in lockstep on this server, as a machine of one
- * type. What was seen is kept in a folder, which several nodes on one machine may share; one of
- * them looks, and the others take its word.
+ * Tests on this server whether a QEMU build and machine type support lockstep (QEMU COLO). A marker
+ * file records that the test has passed. Nodes on the same host may share the marker directory, in
+ * which case one node runs the test and the others use its result.
  */
 final class LockstepSelfTest {
     private static final Logger log = LoggerFactory.getLogger(LockstepSelfTest.class);
 
-    /** A loaded server with an emulated guest takes a while. */
+    /** Long enough for an emulated guest on a busy server. */
     static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static final Duration RETRY_INTERVAL = Duration.ofMinutes(5);
     private static final long POLL_MILLIS = 100;
 
-    /** Two threads of one process cannot wait for one lock of a file. */
+    /** Needed because threads of the same process cannot wait for each other's file lock. */
     private static final ReentrantLock IN_PROCESS_LOCK = new ReentrantLock();
 
     private interface LockAttempt {
         boolean tryLock() throws IOException;
     }
 
-    /** A try, of which nothing is left once it is closed. */
+    /** A single test run. Closing it removes everything that it created. */
     interface Trial extends AutoCloseable {
-        /** Fails when it did not work. */
+        /** Runs the test and throws if it fails. */
         void run(Duration timeout);
 
         @Override
@@ -63,7 +63,7 @@ final class LockstepSelfTest {
     private final GuestCpu cpu;
     private final String kernelVersion;
 
-    /** How long it waits for another node before it says so. */
+    /** How long to wait for another node's lock before logging a warning. */
     private final Duration lockWarningDelay;
 
     private volatile Optional<String> problem;
@@ -106,12 +106,15 @@ final class LockstepSelfTest {
                 .formatted(settings.serverName(), qemuVersion);
     }
 
-    /** Why no VM may run in lockstep here, in a clause. */
+    /**
+     * Returns why lockstep is unavailable on this server, or empty once the test has passed. The
+     * text is meant to be embedded in a longer sentence.
+     */
     Optional<String> problem() {
         return problem;
     }
 
-    /** Looks whether it is proven already; if not, proves it in the background. */
+    /** Starts the self-test in the background, unless it has already passed. */
     void start() {
         var directory = settings.pairs().selfTestResultsDir();
         if (hasPassed(directory)) {
@@ -120,7 +123,7 @@ final class LockstepSelfTest {
                 return;
             }
         }
-        // It waits for a lock of a file, which would hold up a virtual thread's carrier.
+        // Waiting for a file lock would block a virtual thread's carrier.
         Thread.ofPlatform().daemon().name("lockstep-proof").start(() -> runUntilPassed(directory));
     }
 
@@ -128,7 +131,9 @@ final class LockstepSelfTest {
         return hasPassed(settings.pairs().selfTestResultsDir());
     }
 
-    /** Or believed unseen, when there is no folder. */
+    /**
+     * Returns whether the marker exists. If no directory is configured, the test counts as passed.
+     */
     private boolean hasPassed(Optional<Path> directory) {
         return directory.isEmpty() || Files.exists(markerFile(directory.get()));
     }
@@ -153,7 +158,7 @@ final class LockstepSelfTest {
         } while (Await.sleepMillis(RETRY_INTERVAL.toMillis()) && isBuildStillInstalled());
     }
 
-    /** What was seen stays so, also when the trial cannot be cleared away. */
+    /** Records a failure. A test that has passed stays passed, even if its cleanup fails. */
     private void onFailure(boolean hasPassed, String reason) {
         if (hasPassed) {
             log.warn(
@@ -176,11 +181,12 @@ final class LockstepSelfTest {
                                         settings.serverName(),
                                         qemuVersion,
                                         RETRY_INTERVAL.toMinutes(),
-                                        // It goes on in a sentence, as the clause that it is.
+                                        // Drop the final period, because this text is embedded in
+                                        // another sentence.
                                         reason.replaceAll("[.]+$", "")));
     }
 
-    /** Another one, of a build that was installed since, looks from then on. */
+    /** Returns false once QEMU has been replaced. The new build gets its own self-test. */
     private boolean isBuildStillInstalled() {
         return QemuBuild.of(settings.qemuBinary()).equals(Optional.of(build));
     }
@@ -194,7 +200,7 @@ final class LockstepSelfTest {
                         StandardOpenOption.CREATE,
                         StandardOpenOption.READ,
                         StandardOpenOption.WRITE)) {
-            // Closing the channel lets go of it.
+            // Closing the channel releases the lock.
             awaitLock(() -> tryLockFile(channel), () -> describeLockOwner(channel, directory.resolve("lock")));
             problem = Optional.of(runningMessage());
             if (Files.exists(markerFile(directory))) {
@@ -209,7 +215,8 @@ final class LockstepSelfTest {
                         "Lockstep self-test passed on QEMU {} in {} ms, including failover to the secondary",
                         qemuVersion,
                         startTime.elapsed().toMillis());
-                // Before it is cleared away, which proves nothing.
+                // Write the marker before the trial is closed, so that a cleanup failure cannot
+                // affect the result.
                 DurableFile.write(markerFile(directory), Instant.now() + "\n" + describeEnvironment());
             }
         } finally {
@@ -218,8 +225,8 @@ final class LockstepSelfTest {
     }
 
     /**
-     * Until it is its turn. A node that was stopped in the middle would be waited for without a
-     * word otherwise; nobody waits for a QEMU that was replaced.
+     * Waits for a lock, and gives up if QEMU is replaced meanwhile. Warns about a long wait,
+     * because a suspended lock owner would otherwise block this node unnoticed.
      */
     private void awaitLock(LockAttempt attempt, Supplier<String> lockOwner) throws IOException {
         var warningDeadline = TimeMark.after(lockWarningDelay);
@@ -251,7 +258,10 @@ final class LockstepSelfTest {
         return true;
     }
 
-    /** Read from the same channel: closing another one would let go of this process's lock. */
+    /**
+     * Reads the owner's name through the existing channel, because closing a second channel would
+     * release this process's lock.
+     */
     private static String describeLockOwner(FileChannel channel, Path lock) {
         var ownerName = ByteBuffer.allocate(200);
         try {
@@ -263,7 +273,7 @@ final class LockstepSelfTest {
         return "%s, which holds %s".formatted(owner.isEmpty() ? "another node" : owner, lock);
     }
 
-    /** What a process of the node that was killed in the middle has left. */
+    /** Cleans up after an earlier test whose node process was killed. */
     private void cleanUpLeftovers() throws IOException {
         if (LockstepTrial.hasLeftovers(settings)) {
             trialFactory.get().close();
@@ -274,7 +284,7 @@ final class LockstepSelfTest {
         return directory.resolve("lockstep-" + qemuVersion + "-" + hash(describeEnvironment()));
     }
 
-    /** Whatever the proof depends on. */
+    /** Describes everything that the test result depends on. */
     private String describeEnvironment() {
         return String.join(
                 "\n",
@@ -288,7 +298,7 @@ final class LockstepSelfTest {
                                 cpu.identity().model(),
                                 cpu.identity().vendor(),
                                 cpu.identity().missingFeatures()),
-                // With KVM, the kernel is half of the hypervisor.
+                // With KVM, the kernel is part of the hypervisor.
                 "kernel " + kernelVersion,
                 "confined " + settings.confinement().enabled(),
                 "");

@@ -34,12 +34,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A guest of a few MiB without a system, on this server alone, goes through what a VM at level
- * SYSTEM goes through: it is brought into lockstep, passes checkpoints, loses its first QEMU and
- * runs on in the second. All by the code that does it for real VMs, in folders, with taps and on
- * ports of its own. Blocks.
+ * One run of the lockstep self-test. Starts a tiny guest without an operating system and brings it
+ * into lockstep with a second QEMU on the same server. After a few checkpoints, it kills the
+ * primary and checks that the secondary takes over. The trial uses the production code, but
+ * separate directories, tap devices and ports. All methods block.
  *
- * <p>Whatever happens to the node's process meanwhile, the leashes end it all at the limit.
+ * <p>Watchdog processes stop both QEMUs at the timeout, even if the node process dies.
  */
 final class LockstepTrial implements LockstepSelfTest.Trial {
     private static final Incarnation INCARNATION = new Incarnation(1);
@@ -54,7 +54,8 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
     private String currentStep = "preparing the test";
 
     /**
-     * @param machineType as it is configured: a type or a kind of them
+     * Creates a trial.
+     * @param machineType the configured machine type or alias
      */
     LockstepTrial(QemuSettings nodeSettings, String machineType) {
         directories = List.of(run(nodeSettings), dataDirectory(nodeSettings));
@@ -86,20 +87,22 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
                             dataDirectory(nodeSettings).resolve(name),
                             nodeSettings.serverName() + " " + name + attempt,
                             "127.0.0.1",
-                            // These leashes are no sign that a VM lives here.
+                            // Disable the liveness port, which would signal to other nodes that a
+                            // VM is running here.
                             0,
                             nodeSettings.killBudget(),
                             nodeSettings.timeout(),
                             PairSettings.SELF_TEST,
                             nodeSettings.confinement());
-            // Short hashes: whoever has the node's own would take the taps of its VMs away.
+            // Tap names contain a short hash. Retry if the trial's hash equals the node's hash,
+            // because cleanup would then delete the tap devices of real VMs.
             if (!TapNames.of(settings).equals(TapNames.of(nodeSettings))) {
                 return settings;
             }
         }
     }
 
-    /** Fails with what it was doing when it did not work. */
+    /** Runs the trial. On failure, the exception's message states which step failed. */
     @Override
     public void run(Duration timeout) {
         var deadline = TimeMark.after(timeout);
@@ -181,7 +184,7 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
                                                 : e)));
     }
 
-    /** Also what an earlier process of the node left in the middle. */
+    /** Removes the trial's processes and files, including any left by an earlier node process. */
     private void removeAll() throws IOException {
         Await.result(primaryHypervisor.replicas().killAll());
         Await.result(secondaryHypervisor.replicas().killAll());
@@ -190,12 +193,10 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
         }
     }
 
-    /** Whether one was begun here that may have left something. */
     static boolean hasLeftovers(QemuSettings nodeSettings) {
         return Files.exists(run(nodeSettings)) || Files.exists(dataDirectory(nodeSettings));
     }
 
-    /** Nothing of it is left. */
     @Override
     public void close() throws IOException {
         try {

@@ -29,13 +29,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The halves of pairs on this server. Whoever calls does so for one VM at a time, except where it
- * says otherwise.
+ * Tracks the replicas (VM processes) on this server that are paired with a replica on another
+ * server for lockstep, mirroring or migration. Calls for the same VM must not overlap, unless a
+ * method is marked as thread-safe.
  */
 final class PairRegistry {
     private static final Logger log = LoggerFactory.getLogger(PairRegistry.class);
 
-    /** Far less than a lease: nobody asks for words any more when this process waits for them. */
+    /**
+     * Much shorter than a lease, because watchdog deadlines get no regular extensions while {@link
+     * #keepAlive} blocks.
+     */
     private static final Duration KEEP_ALIVE_TIMEOUT = Duration.ofSeconds(1);
 
     private final QemuSettings settings;
@@ -45,12 +49,14 @@ final class PairRegistry {
     private final Map<RunRight, PairMember> members = new ConcurrentHashMap<>();
 
     /**
-     * Watches the disk for replicas that need it, as they live by leases or have their copy here.
+     * Detects a stalled local disk. A replica may need that disk to store the guest's data or to
+     * have its lease extended.
      */
     private final DiskStallDetector stallDetector;
 
     /**
-     * Watches it more closely for guests that need not wait: another server has all that it has.
+     * Detects a stall sooner for mirrored guests, which can continue on the other server's copy
+     * instead of waiting.
      */
     private final DiskStallDetector mirroredStallDetector;
 
@@ -74,15 +80,15 @@ final class PairRegistry {
     }
 
     /**
-     * Makes the replica the half that its folder says, if any. Of a secondary no packet gets out
-     * from here on.
+     * Restores the replica's pair membership, if any, from the replica's directory after a node
+     * restart. A secondary's network output is blocked from then on.
      */
     Optional<PairMember> reattach(Replica replica) throws IOException {
         var state = PairState.read(replica.files());
         return state.map(savedState -> register(replica, savedState));
     }
 
-    /** Makes the replica a half in this state, which is watched from here on. */
+    /** Registers the replica as a pair member in the given state and starts monitoring it. */
     PairMember register(Replica replica, PairState state) {
         var member = new PairMember(settings, replica, diskCopies, packetFilter, listener, state);
         members.put(replica.runRight(), member);
@@ -98,7 +104,6 @@ final class PairRegistry {
         }
     }
 
-    /** Begins to watch the disk for a mirrored guest, if nothing does yet. */
     void startMirroredStallDetector() {
         mirroredStallDetector.start();
     }
@@ -107,7 +112,7 @@ final class PairRegistry {
         return Optional.ofNullable(members.get(runRight));
     }
 
-    /** Where the prepared secondary waits. */
+    /** Returns the address on which the prepared secondary waits for its primary. */
     PairAddress address(RunRight secondary) {
         var member = members.get(secondary);
         if (member == null || !member.state().isSecondary()) {
@@ -118,7 +123,10 @@ final class PairRegistry {
         return member.state().address();
     }
 
-    /** Done when the secondary is seen to follow that primary. Any thread. */
+    /**
+     * Returns a stage that completes once the secondary is in sync with the given primary.
+     * Thread-safe.
+     */
     CompletionStage<Void> whenInSync(RunRight secondary, RunRight primary) {
         var member = members.get(secondary);
         if (member == null || !member.state().peer().equals(primary)) {
@@ -129,7 +137,7 @@ final class PairRegistry {
         }
         switch (member.state().address().purpose()) {
             case LOCKSTEP -> {
-                // It sees that by itself.
+                // A lockstep secondary detects by itself that it is in sync.
             }
             case MIRROR -> member.onSyncCompleted();
             case MIGRATION ->
@@ -146,7 +154,7 @@ final class PairRegistry {
         return member.whenFollowing();
     }
 
-    /** Lets the primary's guest go on over the disks of its mirror. Blocks. */
+    /** Switches the primary's guest to the disks of its mirror. This method blocks. */
     void borrowDisks(RunRight primary, RunRight mirror) throws IOException {
         var member = members.get(primary);
         if (member == null || !member.state().peer().equals(mirror)) {
@@ -157,7 +165,10 @@ final class PairRegistry {
         member.borrowDisks();
     }
 
-    /** Has the two pass a checkpoint now, and fails if they do not. Blocks. Any thread. */
+    /**
+     * Forces a checkpoint and throws if the pair does not complete it. This method blocks and is
+     * thread-safe.
+     */
     void forceCheckpoint(RunRight primary, RunRight secondary) {
         var member = members.get(primary);
         if (member == null || !member.state().peer().equals(secondary)) {
@@ -167,12 +178,12 @@ final class PairRegistry {
         member.forceCheckpoint();
     }
 
-    /** What lockstep costs each primary here. Any thread. */
+    /** Returns the lockstep statistics of each primary on this server. Thread-safe. */
     List<LockstepStatistics> statistics() {
         return members.values().stream().flatMap(member -> member.statistics().stream()).toList();
     }
 
-    /** As of {@link dev.belay.replica.PairOperations#onPeerSilent}. Any thread. */
+    /** Implements {@link dev.belay.replica.PairOperations#onPeerSilent}. Thread-safe. */
     boolean onPeerSilent(RunRight runRight) {
         var member = members.get(runRight);
         if (member != null && member.state().isLockstep()) {
@@ -181,15 +192,16 @@ final class PairRegistry {
         return member == null || !member.state().address().isMirror();
     }
 
-    /** Whether it is one of two in lockstep, or about to be. Any thread. */
+    /** Returns whether the replica runs in lockstep or is syncing for lockstep. Thread-safe. */
     boolean isLockstepMember(RunRight runRight) {
         var member = members.get(runRight);
         return member != null && member.state().address().purpose() == PairPurpose.LOCKSTEP;
     }
 
     /**
-     * Keeps all halves at the same time. One that hangs or fails is logged and left. Blocks for a
-     * second at most.
+     * Extends the watchdog deadlines of all members in parallel, so that the watchdogs do not pause
+     * the VMs during a node restart. A member that hangs or fails is logged and skipped. This
+     * method blocks for at most one second.
      */
     void keepAlive(Incarnation incarnation, Duration extension) {
         var threads =
@@ -225,7 +237,7 @@ final class PairRegistry {
         }
     }
 
-    /** Forgets a half whose replica has ended. Any thread. */
+    /** Removes the member whose replica has exited. Thread-safe. */
     void onReplicaEnded(RunRight runRight) {
         var member = members.remove(runRight);
         if (member != null) {
@@ -238,7 +250,7 @@ final class PairRegistry {
         members.clear();
     }
 
-    /** Ends the pair: the replica is alone from here on. */
+    /** Dissolves the pair, after which the replica runs alone. */
     void dissolve(PairMember member) throws IOException {
         member.becomeStandalone();
         members.remove(member.replica().runRight(), member);

@@ -39,9 +39,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Raises: brings a running replica together with one on another server (a second copy in lockstep,
- * a mirror of its disks, or where it migrates to), and undoes what failed. Whoever calls does so
- * for one VM at a time, except where it says otherwise.
+ * Syncs a running replica (a VM process) to another server, and rolls back failed syncs. The
+ * sending replica is the primary. The receiving replica is the secondary, which may be a lockstep
+ * peer, a disk mirror or a migration target. A {@link RunRight} identifies each replica. Calls for
+ * the same VM must not overlap, unless a method is marked as thread-safe.
  */
 final class PairSyncManager {
     private static final Logger log = LoggerFactory.getLogger(PairSyncManager.class);
@@ -50,13 +51,13 @@ final class PairSyncManager {
     private final PacketFilter packetFilter;
     private final PairRegistry pairs;
 
-    /** The deadline of a right's lease; fails when it is over. */
+    /** Returns the replica's lease deadline, and throws if the lease has expired. */
     private final ToLongFunction<RunRight> leaseDeadline;
 
-    /** By the secondary, which is used for one raise only. */
+    /** Keyed by secondary, since each secondary is used for only one sync. */
     private final Map<RunRight, Sync> syncs = new ConcurrentHashMap<>();
 
-    /** Secondaries that were let go: nobody is raised with them again. */
+    /** Secondaries whose pair has been dissolved. They must never be synced again. */
     private final Set<RunRight> retiredSecondaries = ConcurrentHashMap.newKeySet();
 
     PairSyncManager(QemuSettings settings, PacketFilter packetFilter, PairRegistry pairs, ToLongFunction<RunRight> leaseDeadline) {
@@ -66,7 +67,7 @@ final class PairSyncManager {
         this.leaseDeadline = leaseDeadline;
     }
 
-    /** One raise, going on or over, which a stop or the pair's end must be able to overtake. */
+    /** A running or finished sync. Stopping the VM or dissolving the pair aborts it. */
     static final class Sync {
         private final RunRight primary;
         private final RunRight secondary;
@@ -98,10 +99,14 @@ final class PairSyncManager {
         }
     }
 
-    /** A raise to be done now; empty: it is known, and {@link #resultOf} it answers. Any thread. */
+    /**
+     * Registers a new sync, which the caller must then run. Returns empty for a duplicate request;
+     * use {@link #resultOf} to get the original outcome. Thread-safe.
+     */
     Optional<Sync> tryRegister(RunRight primary, RunRight secondary) {
         if (isRunningOnMirrorDisks(primary)) {
-            // It became its mirror, or did not get the guest the last time.
+            // This guest uses its mirror's disks and is now migrating to the mirror's server. The
+            // secondary is therefore reused, so discard the result of its previous sync.
             syncs.computeIfPresent(
                     secondary, (_, previous) -> previous.result.isDone() ? null : previous);
         }
@@ -132,7 +137,9 @@ final class PairSyncManager {
         return new HypervisorException("The sync with " + secondary + " has already ended.", false);
     }
 
-    /** How long those that go on will take, where that is known. Any thread. */
+    /**
+     * Returns the estimated remaining time of each running sync that has an estimate. Thread-safe.
+     */
     Map<VmName, Duration> remainingTimes() {
         var remainingTimes = new HashMap<VmName, Duration>();
         for (var sync : syncs.values()) {
@@ -143,7 +150,7 @@ final class PairSyncManager {
         return remainingTimes;
     }
 
-    /** Returns the progress of the running syncs and migrations. Any thread. */
+    /** Returns the progress of the running syncs and migrations. Thread-safe. */
     Map<VmName, TransferProgress> transfers() {
         var transfers = new HashMap<VmName, TransferProgress>();
         for (var sync : syncs.values()) {
@@ -154,7 +161,7 @@ final class PairSyncManager {
         return transfers;
     }
 
-    /** Has the raise with this secondary give up soon. Any thread. */
+    /** Signals the sync with this secondary to abort. Thread-safe. */
     void abort(RunRight secondary) {
         var sync = syncs.get(secondary);
         if (sync != null) {
@@ -162,7 +169,7 @@ final class PairSyncManager {
         }
     }
 
-    /** Has the VM's raises give up soon. Any thread. */
+    /** Signals the VM's syncs up to the given epoch to abort. Thread-safe. */
     void abort(VmName vm, Epoch maxEpoch) {
         syncs.values().stream()
                 .filter(sync -> sync.primary.vm().equals(vm) && !sync.primary.epoch().isAfter(maxEpoch))
@@ -185,7 +192,8 @@ final class PairSyncManager {
         if (existingMember != null
                 && existingMember.state().stage() == PairState.Stage.MOVED
                 && !existingMember.qmp().status().equals("postmigrate")) {
-            // It was let go on here, and a crash kept that from being written down.
+            // The saved state says that the guest has migrated, but it was resumed on this server.
+            // The node crashed before it could update the state.
             rollBack(existingMember);
             throw new HypervisorException(sync.primary + " has resumed on this server.", true);
         }
@@ -223,7 +231,8 @@ final class PairSyncManager {
                     member.peerLoss().throwIfSyncFailed();
                 };
         try {
-            // This also attaches the TPM's writer to its disk. A running copy would not see that.
+            // Saving the TPM state also attaches a writer to the TPM's disk. That must happen
+            // first, because a running copy job would not notice a new writer.
             replica.tpmSaver().forceSave();
             if (address.isMirror()) {
                 var timings = new MirrorSync(settings, replica, member, abortCheck, syncContext).run();
@@ -265,7 +274,10 @@ final class PairSyncManager {
         }
     }
 
-    /** What a raise left that could not be undone then is undone now. */
+    /**
+     * Completes any pending rollback of an earlier sync, then returns the primary's pair member, or
+     * null if the primary is not paired.
+     */
     private @Nullable PairMember finishRollbackAndFindMember(Sync sync) throws IOException {
         var existingMember = pairs.find(sync.primary).orElse(null);
         if (existingMember == null || existingMember.state().stage() != PairState.Stage.RAISING) {
@@ -316,24 +328,31 @@ final class PairSyncManager {
                 !(cause instanceof HypervisorException hypervisorError) || hypervisorError.isRetryableElsewhere());
     }
 
-    /** A raise that failed, or that an earlier process of the node left in the middle. */
+    /** Rolls back a sync that failed, or that an earlier node process left unfinished. */
     void rollBack(PairMember member) throws IOException {
         member.leave();
         new PrimaryDetacher(member.replica(), member.qmp(), member.state())
                 .detach(new LapTimer(), () -> packetFilter.unmute(member.replica().taps()));
         pairs.dissolve(member);
-        // What the kernel still has of it for that one may come late, over newer bytes.
+        // Never reuse this secondary: writes that are still in the kernel's buffers could reach it
+        // late and overwrite newer data.
         retire(member.state().peer());
     }
 
-    /** Like endRaise, unless somebody has done so since, and perhaps raised it again. */
+    /**
+     * Calls {@link #rollBack} unless the member has already been removed or replaced by a newer
+     * sync.
+     */
     void rollBackIfCurrent(PairMember member) throws IOException {
         if (pairs.find(member.replica().runRight()).orElse(null) == member) {
             rollBack(member);
         }
     }
 
-    /** A late repeat of the order to raise must not be told that they are in lockstep. */
+    /**
+     * Discards the sync's result, so that a late duplicate of the sync command does not report
+     * success.
+     */
     void discardSync(RunRight secondary) {
         syncs.remove(secondary);
         retire(secondary);

@@ -19,10 +19,12 @@ import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A server's QEMU, put together: what starts and ends replicas, what brings them together with
- * those of other servers, and what looks at the server. Work on one VM is done one piece at a time,
- * work on several side by side, all on virtual threads. What is true lies in the run folder and in
- * the kernel; the fields of these classes only save looking it up.
+ * Assembles the QEMU implementation of {@link Hypervisor}: the components that start and stop
+ * replicas (VM processes), pair them with replicas on other servers, and inspect this server.
+ *
+ * <p>Operations run on virtual threads, serially for each VM and in parallel across VMs. The run
+ * directory and the kernel hold the authoritative state; the fields of these components only cache
+ * it.
  */
 public final class QemuHypervisor implements AutoCloseable {
     private final HypervisorContext context;
@@ -33,13 +35,15 @@ public final class QemuHypervisor implements AutoCloseable {
     private final QemuServerInspector inspector;
     private final ReplicaLogRotator logRotator;
 
-    /** The server is alone. */
+    /** Creates a hypervisor for a standalone server. */
     public QemuHypervisor(QemuSettings settings) {
         this(settings, PeerQemuBuilds.NONE, () -> ClusterVersion.NEWEST);
     }
 
     /**
-     * @param clusterVersion the version below which this node can no longer be rolled back
+     * Creates a hypervisor for a cluster member.
+     * @param clusterVersion supplies the feature level that is in effect for the whole cluster;
+     * this node cannot be downgraded below it
      */
     public QemuHypervisor(QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
         this.context = HypervisorContext.of(settings, peerBuilds, clusterVersion);
@@ -82,7 +86,9 @@ public final class QemuHypervisor implements AutoCloseable {
         replicas.publish(event);
     }
 
-    /** Lets go of all replicas as they are; they live on and may be adopted. */
+    /**
+     * Detaches from all replicas. They keep running, and a later node process can reattach to them.
+     */
     @Override
     public void close() {
         logRotator.close();
@@ -92,8 +98,8 @@ public final class QemuHypervisor implements AutoCloseable {
     }
 
     /**
-     * Has every guest tell the switches where it is. Returns at once; whoever may not be heard is
-     * not, as its gate is closed.
+     * Makes every guest announce its MAC addresses to the network switches, and returns
+     * immediately. The packet filter drops the announcements of guests whose output is blocked.
      */
     public void announceGuests() {
         for (var replica : context.replicas().all()) {
@@ -112,17 +118,17 @@ public final class QemuHypervisor implements AutoCloseable {
         }
     }
 
-    /** How many checkpoints the replica has passed in lockstep, as a primary; for tests. */
+    /** Returns how many lockstep checkpoints the primary has completed. Visible for testing. */
     long checkpointCount(RunRight primary) {
         return pairRegistry.find(primary).map(member -> member.checkpoints().count()).orElse(0L);
     }
 
-    /** For tests, which play the guest's administrator. */
+    /** Returns the QMP connection to the replica's QEMU. Visible for testing. */
     @Nullable QmpClient qmp(RunRight runRight) {
         return context.replicas().find(runRight).map(Replica::qmp).orElse(null);
     }
 
-    /** For tests, which play the administrator of its disks. */
+    /** Returns the QMP connection to the replica's storage daemon. Visible for testing. */
     @Nullable QmpClient storageQmp(RunRight runRight) {
         return context.replicas().find(runRight).map(Replica::storageQmp).orElse(null);
     }

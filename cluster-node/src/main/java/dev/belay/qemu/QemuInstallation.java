@@ -25,7 +25,10 @@ import java.util.concurrent.ConcurrentMap;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** What is installed on this server, and what is missing. Blocks. */
+/**
+ * Probes the QEMU installation on this server for its version, machine types, guest CPU and missing
+ * prerequisites. Most methods run a program and block; most results are cached per QEMU build.
+ */
 public final class QemuInstallation {
     private static final int MIN_MAJOR_VERSION = 11;
     private static final int MIN_MINOR_VERSION = 1;
@@ -41,7 +44,6 @@ public final class QemuInstallation {
     private final QemuSettings settings;
     private final String configuredMachineType;
 
-    /** What each build says of its machine types. */
     private final ConcurrentMap<QemuBuild, String> machineHelpByBuild;
 
     private final ConcurrentMap<QemuBuild, Tool.Result> versionOutputByBuild;
@@ -51,7 +53,10 @@ public final class QemuInstallation {
     private final ConcurrentMap<QemuBuild, Boolean> sandboxSupport;
     private final AcceleratorSelector acceleratorSelector;
 
-    /** What a guest's CPU depends on and can change while the node runs, as by modprobe. */
+    /**
+     * The inputs that determine a guest's CPU. They can change while the node runs, for example
+     * when QEMU is upgraded or the KVM module is loaded.
+     */
     record Platform(QemuBuild build, boolean hasKvm) {}
 
     public QemuInstallation(QemuSettings settings) {
@@ -76,17 +81,20 @@ public final class QemuInstallation {
         this.sandboxSupport = original.sandboxSupport;
     }
 
-    /** Returns this QEMU with a running VM's machine type. Both share their cached probes. */
+    /** Returns a copy that uses a running VM's machine type and shares this object's caches. */
     QemuInstallation withMachineType(String type) {
         return new QemuInstallation(this, type);
     }
 
-    /** Quick. */
+    /** Returns the current platform without running any program. */
     Platform platform(QemuBuild build) {
         return new Platform(build, settings.prefersKvm() && KvmCheck.canOpenDevice());
     }
 
-    /** The settings for QEMU's command line: without KVM or its sandbox if those do not work. */
+    /**
+     * Returns the settings for QEMU's command line, with KVM and the sandbox disabled if they do
+     * not work.
+     */
     QemuSettings guestSettings() {
         var usableSettings = acceleratorSelector.settings(build());
         return sandboxSupport.computeIfAbsent(build(), _ -> hasSandbox())
@@ -96,7 +104,10 @@ public final class QemuInstallation {
                         .build();
     }
 
-    /** The watchdog's seccomp filter applies even to a QEMU that was built without its own. */
+    /**
+     * Returns whether QEMU was built with its seccomp sandbox. QEMU's parent, the watchdog process,
+     * applies its own seccomp filter either way.
+     */
     private boolean hasSandbox() {
         var result =
                 Tool.run(
@@ -115,7 +126,9 @@ public final class QemuInstallation {
                 _ -> GuestCpu.of(guestSettings()).withCapabilities(guestSettings()));
     }
 
-    /** Returns why a VM with this CPU of its own cannot run here. Asks QEMU once per model. */
+    /**
+     * Returns why a VM with this CPU level or model cannot run here. Queries QEMU once per model.
+     */
     Optional<String> cpuProblem(String levelOrModel) {
         var level = CpuLevel.fromName(levelOrModel);
         if (level.isPresent()) {
@@ -146,7 +159,11 @@ public final class QemuInstallation {
                 .missingFeatures();
     }
 
-    /** Servers are compared by {@link #cpu}, but each QEMU falls back to emulation by itself. */
+    /**
+     * Throws if the running QEMU uses a different accelerator than {@link #cpu} reports. The
+     * cluster pairs servers based on that report, but each QEMU process can fall back to emulation
+     * independently.
+     */
     void requireSameAccelerator(RunRight runRight, PairQmp qemu) {
         var usedAccelerator = qemu.run("query-accelerators").path("enabled").asText();
         if (!usedAccelerator.equals(cpu().accelerator())) {
@@ -157,17 +174,15 @@ public final class QemuInstallation {
         }
     }
 
-    /** Where its programs are, and how replicas run in it. */
     QemuSettings settings() {
         return settings;
     }
 
     /**
-     * Something that a server needs and does not have.
-     *
-     * @param component which one, in a word
-     * @param problem what is so, in a sentence
-     * @param remedy what to do, in a sentence
+     * A prerequisite for running VMs that this server does not meet.
+     * @param component the affected component, in one word
+     * @param problem a sentence that describes the problem
+     * @param remedy a sentence that describes the fix
      */
     public record MissingPrerequisite(String component, String problem, String remedy) {
         private String message() {
@@ -206,7 +221,6 @@ public final class QemuInstallation {
         return List.copyOf(problems);
     }
 
-    /** Whether the programs are there; nothing is run. */
     boolean hasAllExecutables() {
         return Stream.of(
                         settings.qemuBinary(),
@@ -271,7 +285,10 @@ public final class QemuInstallation {
         }
     }
 
-    /** As it tells it by QMP too: {@code 11.1.3}. Asked again only when it is replaced. */
+    /**
+     * Returns QEMU's version in the format that QMP reports, such as {@code 11.1.3}. The result is
+     * cached until the binary is replaced.
+     */
     public String version() {
         var cachedResult = versionOutputByBuild.get(build());
         var result = cachedResult == null ? queryVersion(settings.qemuBinary()) : cachedResult;
@@ -286,9 +303,12 @@ public final class QemuInstallation {
         return matcher.group(1);
     }
 
-    /** Whether VMs were seen to run in lockstep with all that is here now; tries nothing out. */
+    /**
+     * Returns whether an earlier lockstep self-test passed with the current installation. Does not
+     * run the self-test.
+     */
     public boolean isLockstepVerified() {
-        // A node that found KVM broken has proved emulation instead.
+        // Check every configured accelerator: if KVM is broken, the self-test ran under emulation.
         return Stream.of(settings.accel().split(":"))
                 .map(settings::withAccel)
                 .filter(candidate -> !candidate.prefersKvm() || KvmCheck.canOpenDevice())
@@ -319,8 +339,8 @@ public final class QemuInstallation {
     }
 
     /**
-     * The versioned machine type behind a short name such as {@code pc}: replicas on servers with
-     * different QEMUs must be the same machine.
+     * Returns the versioned machine type behind an alias such as {@code pc}. A VM must have the
+     * same machine type on servers with different QEMU versions.
      */
     String machineType(Firmware firmware) {
         var binary = settings.qemuBinary();
@@ -352,7 +372,10 @@ public final class QemuInstallation {
                                 true));
     }
 
-    /** UEFI was tried on the newer chipset alone: of that it gets what is as old as configured. */
+    /**
+     * Returns the machine type for the given firmware. UEFI has only been tested on the q35
+     * chipset, so a UEFI VM gets the q35 equivalent of the configured type.
+     */
     public static String machineForFirmware(String configuredType, Firmware firmware) {
         return switch (firmware) {
             case BIOS -> configuredType;

@@ -31,19 +31,27 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The QEMUs that Belay's packages keep side by side on this server, each build in a folder {@code
- * qemu-BUILD} that never changes. A VM starts in the newest one that all servers have, so that each
- * of them can take its second copy, and that starts in the one in which the VM runs. A live
- * migration moves the VM to the newest one. A QEMU from elsewhere has no name, and is the only one
- * here.
+ * Chooses among the QEMU builds that Belay's packages install side by side, each in an immutable
+ * directory {@code qemu-BUILD}.
+ *
+ * <p>A VM starts on the newest build that all servers have, so that any server can host its
+ * secondary. A lockstep secondary uses the same build as its primary, and a live migration upgrades
+ * the VM to the newest build. A QEMU that does not come from Belay's packages has no build name and
+ * is the only choice.
  */
 final class QemuInstallations implements QemuBuilds {
     private static final String DIRECTORY_PREFIX = "qemu-";
 
-    /** A file in the folder, which is as old as the first package that brought this build. */
+    /**
+     * The file that marks a directory as a QEMU build. Its modification time is the date on which
+     * the build was first packaged.
+     */
     private static final String MARKER_FILE = "build";
 
-    /** Older nodes do not report machine types, and refuse to migrate to another version. */
+    /**
+     * Older Belay versions do not report machine types, and refuse to migrate a VM to another QEMU
+     * version.
+     */
     private static final int UPGRADES_MIN_CLUSTER_VERSION = 4;
 
     private final IntSupplier clusterVersion;
@@ -53,7 +61,8 @@ final class QemuInstallations implements QemuBuilds {
     private final Map<String, QemuInstallation> installationsByBuild = new ConcurrentHashMap<>();
 
     /**
-     * @param configuredQemu the newest that this node's version of Belay knows
+     * Creates the set of installations.
+     * @param configuredQemu the newest QEMU supported by this Belay version
      */
     QemuInstallations(
             QemuInstallation configuredQemu,
@@ -66,7 +75,7 @@ final class QemuInstallations implements QemuBuilds {
         this.replicas = replicas;
     }
 
-    /** The QEMU for a VM that starts. Quick. */
+    /** Returns the QEMU on which to start a VM. This method returns quickly. */
     QemuInstallation forNewVm() {
         return usableBuilds().stream()
                 .filter(peerBuilds::isUsableOnAll)
@@ -75,7 +84,10 @@ final class QemuInstallations implements QemuBuilds {
                 .orElse(configuredQemu);
     }
 
-    /** Returns the QEMU for a mirror, secondary or migration target of a remote VM. Blocks. */
+    /**
+     * Returns the QEMU to use for a local mirror, secondary or migration target. The primary runs
+     * on another server. This method blocks.
+     */
     QemuInstallation forPeerOf(RunRight primary, PairPurpose purpose, VmSpec spec) {
         var newestQemu = forNewVm();
         if (purpose == PairPurpose.MIRROR) {
@@ -120,8 +132,8 @@ final class QemuInstallations implements QemuBuilds {
     }
 
     /**
-     * Which version of QEMU, and which machine, waits on another server for a VM that runs here.
-     * Blocks.
+     * Returns the QEMU version and machine type of a secondary on another server. This method
+     * blocks.
      */
     PeerQemu peerQemu(RunRight secondary, Firmware firmware) {
         var secondaryBuild = peerBuilds.buildOf(secondary);
@@ -131,18 +143,17 @@ final class QemuInstallations implements QemuBuilds {
                 remoteMachineType(secondary).orElseGet(() -> localQemu.machineType(firmware)));
     }
 
-    /**
-     * What another server goes on with.
-     *
-     * @param machine a versioned type
-     */
+    /** The QEMU version and versioned machine type of a replica on another server. */
     record PeerQemu(String version, String machine) {}
 
     private static String version(String build) {
         return build.split("-", 2)[0];
     }
 
-    /** Names come from other servers, too: only those of folders that are here lead to one. */
+    /**
+     * Finds a build by name. The name may come from another server, so it is only compared with
+     * existing directories and never used as a path.
+     */
     private Optional<QemuInstallation> find(String build) {
         if (buildOf(configuredQemu.settings().qemuBinary()).equals(Optional.of(build))) {
             return Optional.of(configuredQemu);
@@ -159,7 +170,10 @@ final class QemuInstallations implements QemuBuilds {
                                                         .withProgramsIn(directory.resolve("bin")))));
     }
 
-    /** A node that went back to an earlier version does without a QEMU that is newer than that. */
+    /**
+     * Omits builds that are newer than the configured QEMU. Such builds are left behind when Belay
+     * is downgraded.
+     */
     @Override
     public List<String> usableBuilds() {
         var configuredBuild = buildOf(configuredQemu.settings().qemuBinary());
@@ -211,7 +225,11 @@ final class QemuInstallations implements QemuBuilds {
         return argumentAfter("--", replica).map(Path::of).flatMap(QemuInstallations::buildOf);
     }
 
-    /** The watchdog's arguments end with QEMU's command line. A mirror has no QEMU. */
+    /**
+     * Returns the argument that follows an option on the watchdog's command line. The watchdog
+     * launches QEMU, so its command line includes QEMU's. Returns empty for a mirror, which has no
+     * QEMU.
+     */
     private static Optional<String> argumentAfter(String option, Replica replica) {
         return replica.manifest()
                 .qemu()
@@ -239,7 +257,9 @@ final class QemuInstallations implements QemuBuilds {
         return String.valueOf(directory.getFileName()).substring(DIRECTORY_PREFIX.length());
     }
 
-    /** None when this server's QEMU is from elsewhere. */
+    /**
+     * Lists the build directories, or nothing if the configured QEMU is not from Belay's packages.
+     */
     private List<Path> buildDirectories() {
         var program = configuredQemu.settings().qemuBinary();
         if (buildOf(program).isEmpty()) {
@@ -252,7 +272,7 @@ final class QemuInstallations implements QemuBuilds {
         }
     }
 
-    /** A folder that is being deleted is as old as can be. */
+    /** Returns the build's timestamp. A directory that is being deleted counts as the oldest. */
     private static FileTime buildTime(Path directory) {
         try {
             return Files.getLastModifiedTime(directory.resolve(MARKER_FILE));

@@ -25,7 +25,12 @@ import java.util.function.BiConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** {@link PairOperations} on QEMU. */
+/**
+ * Implements {@link PairOperations} for QEMU. A pair consists of two replicas (processes) of one VM
+ * on different servers, and is used for lockstep, disk mirroring or live migration. Lockstep
+ * replicas vouch for each other: each confirms that the pair is intact, which lets its peer keep
+ * running without a lease.
+ */
 final class QemuPairOperations implements PairOperations {
     private static final Logger log = LoggerFactory.getLogger(QemuPairOperations.class);
 
@@ -77,7 +82,7 @@ final class QemuPairOperations implements PairOperations {
                                                                                 spec))));
                         requireLockstepSupport(spec, purpose);
                     }
-                    // A mirror is a storage daemon alone: it has no network cards.
+                    // A mirror consists only of a storage daemon, so it has no NICs.
                     var taps =
                             purpose == PairPurpose.MIRROR
                                     ? List.<String>of()
@@ -114,7 +119,10 @@ final class QemuPairOperations implements PairOperations {
         }
     }
 
-    /** Prepares a mirror for the guest that runs over its disks, or no more. */
+    /**
+     * Turns a mirror into a migration target, or back into a plain mirror. This is needed when a
+     * remote guest has borrowed (switched to) the mirror's disks and migrates to this server.
+     */
     private void repurposeMirror(
             PairMember mirror,
             RunRight primary,
@@ -124,7 +132,7 @@ final class QemuPairOperations implements PairOperations {
             throws IOException {
         var replica = mirror.replica();
         if (purpose == PairPurpose.MIGRATION) {
-            // Its media may have changed since the mirror was made.
+            // The VM's ISOs may have changed since the mirror was created.
             var spec = replica.manifest().spec().withCdroms(currentSpec.cdroms());
             context.specCheck().requireRunnable(context.diskCopies().withoutUnneededImages(spec));
             replica.saveManifest(replica.manifest().withSpec(spec));
@@ -135,7 +143,8 @@ final class QemuPairOperations implements PairOperations {
                                     context.installations().forPeerOf(primary, purpose, spec))
                             .startTargetOnMirror(context.tapNames().taps(spec)));
         } else {
-            // First: once the address says "mirror", nobody looks for a guest beside it any more.
+            // Terminate the target QEMU before changing the address. A plain mirror is assumed to
+            // have no QEMU, so nothing would check for it later.
             replica.removeMigrationTarget();
             mirror.setAddress(
                     PairAddress.forMirror(
@@ -176,7 +185,8 @@ final class QemuPairOperations implements PairOperations {
                     .replicationObstacle()
                     .or(replica.libvirt()::externalChangeWarning)
                     .ifPresent(reason -> {
-                        // The other copy has what is wished in its drives.
+                        // The running guest differs from its specification. The secondary is built
+                        // from the specification, so the two would not match.
                         throw new HypervisorException(reason, false);
                     });
             if (replica.manifest().spec().adopted().isEmpty()) {
@@ -227,7 +237,10 @@ final class QemuPairOperations implements PairOperations {
                         });
     }
 
-    /** Beside other work on the VM: a real failover does not wait for it. */
+    /**
+     * Bypasses the VM's work queue, so that an unplanned failover does not have to wait for the
+     * checkpoint.
+     */
     @Override
     public CompletionStage<Void> forceCheckpoint(RunRight primary, RunRight secondary) {
         CompletionStage<Void> checkpoint =
@@ -250,7 +263,10 @@ final class QemuPairOperations implements PairOperations {
         return pairs.onPeerSilent(replica);
     }
 
-    /** This also corrects what an earlier process of the node let out. */
+    /**
+     * Adapts the packet filter to the protection level, even if an earlier node process installed
+     * the rules.
+     */
     @Override
     public void setProtectionLevel(RunRight runRight, ProtectionLevel level) {
         pairs.find(runRight).ifPresent(PairMember::recordCoordinatorContact);
@@ -277,8 +293,9 @@ final class QemuPairOperations implements PairOperations {
     }
 
     /**
-     * Whether it lets out other packets than it should. A half lets out what lockstep compares,
-     * whatever the level.
+     * Returns whether the replica's packet filter is in the wrong mode. A lockstep replica never
+     * needs an update: regardless of the protection level, its filter passes only traffic that QEMU
+     * can compare between the two replicas.
      */
     private boolean needsFilterUpdate(RunRight runRight, boolean comparedTrafficOnly) {
         return context.replicas()

@@ -29,21 +29,29 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Which QEMU this server has; looked at again when its file was replaced. Thread-safe. */
+/**
+ * Identifies the QEMU installed on this server and whether it supports lockstep. Probes again when
+ * the binary is replaced. Thread-safe.
+ */
 final class QemuProber {
     private static final Logger log = LoggerFactory.getLogger(QemuProber.class);
     private static final String ACCEL_OPTION_REGEX = ",accel=[^,]*";
     private static final Duration INITIAL_RETRY_DELAY = Duration.ofSeconds(10);
     private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(5);
 
-    /** Older nodes compare the CPU's text as a whole, and report only its model. */
+    /**
+     * Older Belay versions report only the CPU model and compare descriptions for equality, so
+     * extra details would look like a different CPU.
+     */
     private static final int CPU_DETAILS_MIN_CLUSTER_VERSION = 3;
 
-    /** Older nodes cannot parse a text with flags. */
+    /** Older Belay versions cannot parse a CPU description that includes flags. */
     private static final int CPU_FLAGS_MIN_CLUSTER_VERSION = 4;
 
     /**
-     * @param lockstepProblem why lockstep is unavailable at the moment
+     * The outcome of a successful probe.
+     * @param lockstepProblem supplies the reason why lockstep is currently unavailable, or empty if
+     * it is available
      */
     private record ProbeResult(
             QemuInstallation.Platform platform,
@@ -52,7 +60,10 @@ final class QemuProber {
             GuestCpu cpu,
             Supplier<Optional<String>> lockstepProblem) {}
 
-    /** When to probe a build again that has failed. Any other build is probed at once. */
+    /**
+     * Delays the next probe of a QEMU build after a failure. A different build is probed
+     * immediately.
+     */
     private record Backoff(QemuBuild build, Duration delay, TimeMark failedAt) {
         boolean shouldPostpone(QemuBuild installedBuild) {
             return build.equals(installedBuild) && !failedAt.isOlderThan(delay);
@@ -67,13 +78,15 @@ final class QemuProber {
     private final QemuInstallations installations;
     private final AtomicBoolean probing = new AtomicBoolean();
 
-    /** Of lockstep with the type of machine that UEFI needs, which few clusters have. */
+    /**
+     * Lockstep self-tests with the UEFI machine type. They run on demand, because few clusters need
+     * them.
+     */
     private final Map<QemuInstallation.Platform, LockstepSelfTest> uefiSelfTests = new ConcurrentHashMap<>();
 
     private volatile @Nullable ProbeResult lastResult;
     private volatile Optional<Backoff> backoff = Optional.empty();
 
-    /** Why the newest look failed. */
     private volatile Optional<String> lastFailure = Optional.empty();
 
     QemuProber(QemuInstallations installations, IntSupplier clusterVersion) {
@@ -81,7 +94,10 @@ final class QemuProber {
         this.installations = installations;
     }
 
-    /** Quick; what is not known yet is found out meanwhile. */
+    /**
+     * Returns the result of the latest probe without blocking. Starts a probe in the background if
+     * that result is missing or outdated.
+     */
     Optional<QemuInfo> currentInfo() {
         var installation = installations.forNewVm();
         var binary = installation.settings().qemuBinary();
@@ -97,7 +113,8 @@ final class QemuProber {
                         Thread.ofVirtual()
                                 .name("installed-qemu")
                                 .start(() -> probe(installation, installedBuild)));
-        // Whoever believes in the one that was seen hears that it is there no more.
+        // If QEMU has become unusable, report that explicitly. Otherwise the cluster would keep
+        // relying on the previous report.
         var unavailableReason = build.isEmpty() ? Optional.of("cannot find " + binary) : lastFailure;
         return result == null
                 ? Optional.empty()
@@ -153,8 +170,9 @@ final class QemuProber {
     }
 
     /**
-     * Tells why a VM like this may not run in lockstep here, beside what {@link #currentInfo} tells the
-     * cluster. It is tried out when the first VM is seen that needs it. Blocks for a moment.
+     * Returns a VM-specific reason why lockstep is unavailable on this server; {@link #currentInfo}
+     * reports the general reasons. The first UEFI VM triggers an additional self-test. This method
+     * blocks briefly.
      */
     Optional<String> lockstepProblem(VmSpec spec) {
         if (spec.firmware() != Firmware.UEFI) {
@@ -190,8 +208,8 @@ final class QemuProber {
     }
 
     /**
-     * Its server may have got another QEMU or other settings since the guest started; a second one
-     * has the new.
+     * Throws if the running QEMU is incompatible with the secondary's QEMU. The secondary uses the
+     * current QEMU version and settings, which may have changed since the guest started.
      */
     void requireCompatible(Replica replica, RunRight secondary, PairPurpose purpose) {
         var consequence =
@@ -234,12 +252,13 @@ final class QemuProber {
     }
 
     /**
-     * What a QEMU that was adopted shows its guest, when another one would start with something
-     * else.
+     * Describes how the machine type or CPU on a running QEMU's command line differs from the given
+     * values, or returns empty if they match.
      */
     static Optional<String> describeMismatch(List<String> commandLine, String machine, String cpu) {
         var runningMachine = optionValue(commandLine, "-machine");
-        // The accelerator in use is compared separately.
+        // Ignore the accel option, because {@link QemuInstallation#requireSameAccelerator} checks
+        // the actual accelerator.
         if (!runningMachine.replaceFirst(ACCEL_OPTION_REGEX, "").equals(machine.replaceFirst(ACCEL_OPTION_REGEX, ""))) {
             return Optional.of(
                     "machine type %s but the configuration (belay.qemu.machine) now specifies %s,"
@@ -252,7 +271,7 @@ final class QemuProber {
                         "CPU model '%s' but belay.qemu.cpu is now '%s',".formatted(runningCpu, cpu));
     }
 
-    /** Empty when it is not there. */
+    /** Returns the option's value, or an empty string if the option is absent. */
     private static String optionValue(List<String> commandLine, String name) {
         var index = commandLine.indexOf(name);
         return index < 0 || index + 1 >= commandLine.size() ? "" : commandLine.get(index + 1);

@@ -27,8 +27,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@link Replicas} on QEMU. Every replica whose start was answered with success ends with exactly
- * one {@code Ended}, also when its end was asked for.
+ * Implements {@link Replicas} for QEMU. Every replica (VM process) that started successfully
+ * produces exactly one {@link ReplicaEvent.Exited}, even if it was stopped on request.
  */
 final class QemuReplicas implements Replicas {
     private final HypervisorContext context;
@@ -38,7 +38,10 @@ final class QemuReplicas implements Replicas {
     private final PairSyncManager syncManager;
     private final ReplicaReattacher reattacher;
 
-    /** What happened before anybody observed; the lock of {@code observer} too. */
+    /**
+     * Events that were published before a listener was registered. This list is also the lock that
+     * guards {@code listener}.
+     */
     private final List<ReplicaEvent> pendingEvents = new ArrayList<>();
 
     private @Nullable Consumer<ReplicaEvent> listener;
@@ -157,7 +160,8 @@ final class QemuReplicas implements Replicas {
 
     @Override
     public CompletionStage<Void> growDisks(RunRight runRight, List<DiskSpec> disks) {
-        // A backup's snapshot sits on the nodes that are replaced.
+        // A resize must not overlap with a backup, because it replaces the QEMU block nodes to
+        // which the backup's snapshot is attached.
         if (!context.vmsInBackupOrResize().add(runRight.vm())) {
             return CompletableFuture.failedFuture(
                     new HypervisorException("A backup or resize is in progress.", false));
@@ -234,7 +238,7 @@ final class QemuReplicas implements Replicas {
         pairs.find(replica.runRight()).ifPresent(member -> member.peerLoss().onResumeAfterLeaseExpiry());
     }
 
-    /** A lease that was granted to this process a moment before counts for what it finds, too. */
+    /** Applies the current lease again, so that it also covers newly discovered replicas. */
     private void reapplyLease(Incarnation incarnation) {
         context.leases().deadline(incarnation).ifPresent(deadline -> extendDeadline(incarnation, deadline));
     }
@@ -248,7 +252,10 @@ final class QemuReplicas implements Replicas {
         }
     }
 
-    /** Tells whoever observes, now or as soon as somebody does. Any thread. */
+    /**
+     * Delivers the event to the listener, or buffers it until a listener is registered.
+     * Thread-safe.
+     */
     void publish(ReplicaEvent event) {
         synchronized (pendingEvents) {
             if (listener == null) {

@@ -43,7 +43,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** {@link ServerInspector} on a server with QEMU. */
+/** Implements {@link ServerInspector} for a server that runs QEMU. */
 final class QemuServerInspector implements ServerInspector {
     private static final Logger log = LoggerFactory.getLogger(QemuServerInspector.class);
     private static final Duration TRIAL_START_TIMEOUT = Duration.ofSeconds(5);
@@ -82,14 +82,16 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     /**
-     * As found by the first call, which waits a moment for that. Nobody looks before: it runs QEMU
-     * several times, and until what runs here is adopted and its lease renewed, that is time that
-     * its leashes do not have.
+     * Returns the result of the installation check. The first call starts the check and blocks
+     * until it is done.
+     *
+     * <p>The check does not run at startup because it launches QEMU several times. That would delay
+     * reattaching to the running VMs, and their lease could expire in the meantime.
      */
     @Override
     public List<String> problems() {
         if (installationCheckStarted.compareAndSet(false, true)) {
-            // Now, so that the first failover does not wait for it.
+            // Test confinement now, so that the first failover does not have to wait for the test.
             VmWorkQueue.runInBackground("test confinement", context.confinement()::shouldConfine);
             VmWorkQueue.runInBackground("check the installation", context.configuredInstallation()::problems)
                     .whenComplete((problems, failure) -> {
@@ -103,7 +105,10 @@ final class QemuServerInspector implements ServerInspector {
         return Await.result(initialProblems);
     }
 
-    /** Not before {@link #problems} is asked, for the same reason. */
+    /**
+     * Returns empty until {@link #problems} has been called, so that probing QEMU cannot delay node
+     * startup.
+     */
     @Override
     public Optional<QemuInfo> qemu() {
         return installationCheckStarted.get() ? prober.currentInfo() : Optional.empty();
@@ -119,7 +124,7 @@ final class QemuServerInspector implements ServerInspector {
         return context.images();
     }
 
-    /** For tests. */
+    /** Visible for testing. */
     boolean hasStartedInstallationCheck() {
         return installationCheckStarted.get();
     }
@@ -161,7 +166,8 @@ final class QemuServerInspector implements ServerInspector {
                     if (!missingPrerequisites.isEmpty()) {
                         return missingPrerequisites;
                     }
-                    // Asked now, so that it is known when the VM is to have a second copy.
+                    // Trigger the lockstep self-test now, so that its result is ready when the VM
+                    // needs a secondary.
                     prober.lockstepProblem(spec);
                     var problems = specCheckCache.problems(context.diskCopies().withoutUnneededImages(spec));
                     return problems.isEmpty()
@@ -171,7 +177,9 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     /**
-     * See {@link StartReadiness}. Waits briefly for a new VM's trial, as the next check is much later.
+     * Returns the problem, if any, from the trial start of an adopted (libvirt-defined) VM; see
+     * {@link StartReadiness}. Waits briefly for a pending trial, because the next eligibility check
+     * will not happen soon.
      */
     private Optional<String> trialStartProblem(AdoptedDomain domain) {
         Await.until(TRIAL_START_TIMEOUT, TRIAL_POLL_MILLIS, () -> TrialStart.lastResult(domain).isPresent());
@@ -183,7 +191,10 @@ final class QemuServerInspector implements ServerInspector {
                                 .map(StartReadiness.NOTICE_PREFIX::concat));
     }
 
-    /** Looked for again when something was or is missing: it may have come or gone since. */
+    /**
+     * Repeats the installation check if the first check found problems or an executable is missing
+     * now. Packages may have been installed or removed in the meantime.
+     */
     private List<String> missingPrerequisites() {
         return problems().isEmpty() && context.configuredInstallation().hasAllExecutables()
                 ? List.of()
@@ -238,7 +249,6 @@ final class QemuServerInspector implements ServerInspector {
                                 .open(endpoint));
     }
 
-    /** The replica here in which the VM's guest lives. */
     private Optional<Replica> findActiveReplica(VmName vm) {
         return context.replicas().all().stream()
                 .filter(replica -> replica.runRight().vm().equals(vm))

@@ -25,9 +25,12 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** Starts replicas, one at a time per VM. A stop cancels queued and running starts. */
+/**
+ * Starts replicas (VM processes), one at a time per VM. A stop request cancels all queued or
+ * running start attempts.
+ */
 final class ReplicaLauncher {
-    /** A queued or running start that a stop can cancel. */
+    /** A cancelable attempt to start a replica. */
     static final class Attempt {
         private final RunRight runRight;
         private volatile boolean aborted;
@@ -81,19 +84,22 @@ final class ReplicaLauncher {
         return result;
     }
 
-    /** Asks the VM's starts up to and including this epoch to abort. Thread-safe. */
+    /**
+     * Aborts the VM's start attempts up to and including the given epoch (instance number). Does
+     * not wait for them. Thread-safe.
+     */
     void abort(VmName vm, Epoch maxEpoch) {
         attempts.stream()
                 .filter(attempt -> attempt.runRight.vm().equals(vm) && !attempt.runRight.epoch().isAfter(maxEpoch))
                 .forEach(attempt -> attempt.aborted = true);
     }
 
-    /** Aborts this start if it copies a disk. Otherwise it completes. Thread-safe. */
+    /** Aborts the start attempt only if it has to copy a disk. Thread-safe. */
     void cancelDiskCopy(RunRight runRight) {
         attempts.stream().filter(attempt -> attempt.runRight.equals(runRight)).forEach(attempt -> attempt.isDiskCopyCanceled = true);
     }
 
-    /** Returns the progress of the starts that are copying a disk. */
+    /** Returns the progress of each start attempt that is copying a disk. */
     Map<VmName, TransferProgress> transfers() {
         var transfers = new HashMap<VmName, TransferProgress>();
         for (var attempt : attempts) {
@@ -109,9 +115,8 @@ final class ReplicaLauncher {
     }
 
     /**
-     * Returns the replica for the attempt's run right, starting it if necessary. Older replicas of
-     * the VM are killed first.
-     *
+     * Returns the attempt's replica, and starts it if it is not running yet. Older replicas of the
+     * VM are killed first.
      * @param installationSupplier called only if the replica has to be started
      */
     Replica start(
@@ -164,7 +169,7 @@ final class ReplicaLauncher {
                         files,
                         context.cleaner(),
                         listener);
-        // Register it now, so that leases granted during startup reach its leashes.
+        // Register the replica now, so that leases granted during startup reach its watchdogs.
         context.replicas().add(replica);
         try {
             steps.run(newStartSequence(replica, attempt, installation));

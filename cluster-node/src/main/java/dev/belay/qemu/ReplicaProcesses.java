@@ -23,7 +23,11 @@ import java.util.Optional;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
-/** Puts the processes of a starting replica under their leashes, and waits for them. Blocks. */
+/**
+ * Launches the processes of a starting replica (a VM's instance on this server) and waits until
+ * they are ready. Each process runs under a watchdog, which stops it when the lease expires. All
+ * methods block.
+ */
 record ReplicaProcesses(
         QemuSettings settings, Replica replica, LongSupplier leaseDeadline, Runnable abortCheck) {
     void start(Role role, List<String> command) throws IOException {
@@ -52,7 +56,10 @@ record ReplicaProcesses(
         return leaseDeadline.getAsLong();
     }
 
-    /** The leash receives every lease grant from the outset, however long the launch takes. */
+    /**
+     * Launches a process and records it in the manifest. The role is marked as starting meanwhile,
+     * so that the new watchdog receives lease renewals even during a slow launch.
+     */
     private void launchWatched(Role role, Supplier<Manifest.WatchedProcess> launch) throws IOException {
         replica.watchdogs().setStartingRole(Optional.of(role));
         try {
@@ -72,7 +79,10 @@ record ReplicaProcesses(
         QmpClient connect(Duration timeout);
     }
 
-    /** Polls the leash status as well, so that an early exit is reported without a timeout. */
+    /**
+     * Waits for the socket to appear. Also polls the watchdog's status, so that an early exit is
+     * reported before the timeout.
+     */
     void awaitSocket(String programName, Role role, Path socket) {
         var deadline = TimeMark.after(settings.timeout());
         while (!Files.exists(socket)) {

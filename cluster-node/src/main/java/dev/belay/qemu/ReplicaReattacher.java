@@ -33,8 +33,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What an earlier process of the node left in the run folder: adopts what lives, and buries what
- * does not.
+ * Recovers the replicas (VM processes) that an earlier node process left in the run directory.
+ * Reattaches to running replicas and cleans up after exited replicas. A replica's watchdog pauses
+ * it at a deadline, so lease renewals must keep extending that deadline during recovery.
  */
 final class ReplicaReattacher {
     private static final Logger log = LoggerFactory.getLogger(ReplicaReattacher.class);
@@ -45,12 +46,15 @@ final class ReplicaReattacher {
     private final PairRegistry pairs;
     private final PairSyncManager syncManager;
 
-    /** Extends what runs by the lease that this process holds for it, if any. */
+    /**
+     * Applies the server's current lease, if any, to the watchdog deadlines of the running
+     * replicas.
+     */
     private final Consumer<Incarnation> reapplyLease;
 
     private final Consumer<ReplicaEvent> listener;
 
-    /** Replicas that do not run, but whose remains cannot be cleared away yet. */
+    /** Replicas that have exited but whose cleanup has failed so far. */
     private final Map<ReplicaFiles, ReplicaStatus> pendingCleanups = new ConcurrentHashMap<>();
 
     private volatile List<DiscoveredWatchdogs> discoveredWatchdogs = List.of();
@@ -72,14 +76,16 @@ final class ReplicaReattacher {
         return pendingCleanups.values();
     }
 
-    /** Passes a grant on to the instances that {@link #reattachAll} is still working on. */
+    /**
+     * Forwards a lease renewal to the replicas' watchdogs while {@link #reattachAll} is running.
+     */
     void extendDeadlines(Incarnation incarnation, long deadline) {
         discoveredWatchdogs.forEach(watchdogs -> watchdogs.extend(incarnation, deadline));
     }
 
     /**
-     * All that live are known, and so get every grant, before the first of them is talked to: one
-     * that hangs costs none of the others anything.
+     * Reattaches or cleans up every replica. All watchdogs start receiving lease renewals before
+     * any QEMU is contacted, so one hung replica cannot make the others miss their deadlines.
      */
     List<ReplicaStatus> reattachAll() {
         var directories = ReplicaFiles.listAll(context.settings().runDir());
@@ -109,7 +115,7 @@ final class ReplicaReattacher {
         return statuses.stream().flatMap(status -> Await.result(status).stream()).toList();
     }
 
-    /** Takes over a replica that lives, and returns its status; empty: it does not live. */
+    /** Reattaches to the replica and returns its status, or returns empty if it is not running. */
     private Optional<ReplicaStatus> reattachIfAlive(ReplicaFiles files, Manifest manifest) {
         var registered = context.replicas().find(manifest.runRight());
         if (registered.isPresent()) {
@@ -140,13 +146,16 @@ final class ReplicaReattacher {
                             .ifPresent(this::abortSync);
                     lockstepPrimary.filter(pairMember -> pairMember.state().isJoined()).ifPresent(this::resumeHoldingIpv6);
                     member.filter(PairMember::isBorrowing).ifPresent(this::resumeOnMirrorDisks);
-                    // Whoever waited for a backup went with the earlier process.
+                    // Any backup in progress lost its client when the earlier node process exited.
                     Backup.removeStaleSnapshot(replica, () -> context.vmsInBackupOrResize().contains(replica.runRight().vm()));
                 });
         return Optional.of(replica.status());
     }
 
-    /** The packet filter's rules are rebuilt from this later. */
+    /**
+     * Records each NIC's IPv6 rule, so that the rule survives the next rebuild of the packet
+     * filter.
+     */
     private void restoreIpv6Rules(Replica replica, boolean isLockstepPrimary) {
         for (int i = 0; i < replica.taps().size(); i++) {
             var rule = Ipv6Rule.forStandaloneGuest(replica.manifest().spec().nics().get(i));
@@ -157,7 +166,10 @@ final class ReplicaReattacher {
         }
     }
 
-    /** QEMU may not be answering yet, so this retries for as long as the instance runs. */
+    /**
+     * Resumes delaying each outgoing IPv6 frame until the next lockstep checkpoint. QEMU may not
+     * respond yet, so this method retries for as long as the replica runs.
+     */
     private void resumeHoldingIpv6(PairMember member) {
         var replica = member.replica();
         do {
@@ -172,7 +184,10 @@ final class ReplicaReattacher {
                 && !replica.isDetached());
     }
 
-    /** A mirror lives by its disks, whatever became of a QEMU that waited there for its guest. */
+    /**
+     * Returns the process that determines whether the replica is alive. For a disk mirror this is
+     * always the storage daemon, even if a QEMU has been started beside it as a migration target.
+     */
     private static Optional<Manifest.WatchedProcess> essentialProcess(ReplicaFiles files, Manifest manifest) {
         try {
             return PairState.read(files)
@@ -190,7 +205,7 @@ final class ReplicaReattacher {
         try {
             return pairs.reattach(replica);
         } catch (IOException e) {
-            // It may be a secondary: nothing of it gets out before somebody has looked.
+            // The replica may be a secondary, so block its output until an operator intervenes.
             context.packetFilter().mute(replica.taps());
             log.error(
                     "{}: cannot read the replication state, so its network output is blocked. Stop and start the VM.",
@@ -201,7 +216,8 @@ final class ReplicaReattacher {
     }
 
     /**
-     * Lets a guest go on that borrows its disks: an earlier process may have died before it did.
+     * Completes a guest's switch to its mirror's disks, in case the earlier node process died
+     * before it resumed the guest.
      */
     private void resumeOnMirrorDisks(PairMember member) {
         try {
@@ -223,8 +239,8 @@ final class ReplicaReattacher {
     }
 
     /**
-     * Clears a dead replica away. If that fails it counts as running, and keeps no other from being
-     * adopted.
+     * Cleans up after a replica that has exited. If that fails, the replica counts as running until
+     * a retry succeeds, and the other replicas are still reattached.
      */
     private Optional<ReplicaStatus> cleanUpOrScheduleRetry(ReplicaFiles files) {
         try {
@@ -271,7 +287,7 @@ final class ReplicaReattacher {
     private Optional<ReplicaStatus> cleanUp(ReplicaFiles files) throws IOException {
         var manifest = readManifest(files);
         if (manifest.isEmpty()) {
-            // Not even its manifest was whole: nothing was started.
+            // Without a complete manifest, no process was ever started.
             context.cleaner().killAndRemove(files, manifest);
             files.delete();
             return Optional.empty();
@@ -280,8 +296,8 @@ final class ReplicaReattacher {
     }
 
     /**
-     * Notes the end of a replica that ended while no process looked, or was never started to the
-     * end.
+     * Records the exit of a replica. Either the replica terminated while the node process was down,
+     * or its startup was interrupted.
      */
     private ReplicaStatus cleanUp(Replica replica) throws IOException {
         var files = replica.files();
@@ -295,7 +311,8 @@ final class ReplicaReattacher {
             manifest = manifest.toEnded(exitReason);
             manifest.write(files.manifest());
         } else {
-            // Kept for a successor that this node's last process did not live to start.
+            // The earlier node process may have kept the tap devices for a restart of the VM and
+            // then died.
             context.cleaner().removeTaps(manifest);
         }
         return new ReplicaStatus(manifest.runRight(), false, manifest.exitReason().orElse("ended"));

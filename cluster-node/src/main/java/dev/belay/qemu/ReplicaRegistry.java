@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** The replicas that this process started or found. */
+/** Holds the replicas (VM processes) that this node process has started or reattached to. */
 final class ReplicaRegistry {
     private record Key(VmName vm, Epoch epoch) {
         static Key of(RunRight runRight) {
@@ -37,7 +37,6 @@ final class ReplicaRegistry {
         return Optional.ofNullable(replicas.get(new Key(files.vm(), files.epoch())));
     }
 
-    /** Fails when it does not run here. */
     Replica requireRunning(RunRight runRight) {
         return find(runRight)
                 .filter(replica -> replica.runRight().equals(runRight) && replica.isRunning())
@@ -49,7 +48,7 @@ final class ReplicaRegistry {
         replicas.put(Key.of(replica.runRight()), replica);
     }
 
-    /** Unless there is another one of that epoch by now. */
+    /** Removes the replica, unless another replica with the same VM and epoch has replaced it. */
     void remove(Replica replica) {
         replicas.remove(Key.of(replica.runRight()), replica);
     }

@@ -53,17 +53,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the steps that start one replica. An abort or an expired lease can stop the sequence at any
- * step. All methods block.
+ * Runs the steps that start one replica, which is a VM's set of processes on this server. The
+ * sequence stops early if it is aborted or if the server's lease (its permission to run VMs)
+ * expires. All methods block.
  */
 final class ReplicaStartSequence {
     private static final Logger log = LoggerFactory.getLogger(ReplicaStartSequence.class);
     private static final Duration GUEST_RESUME_TIMEOUT = Duration.ofSeconds(10);
 
     /**
-     * How long one attempt waits for a disk lock. NFS releases a failed server's locks after 90 s,
-     * which retries cover. A longer wait would delay reporting that something else is using the
-     * disk.
+     * How long one start attempt waits for a disk lock. NFS releases a failed server's locks only
+     * after 90 s, so several attempts may be needed. A longer timeout would delay the error when
+     * another program is really using the disk.
      */
     private static final Duration DISK_LOCK_TIMEOUT = Duration.ofSeconds(30);
 
@@ -73,7 +74,7 @@ final class ReplicaStartSequence {
     private final ReplicaCleaner cleaner;
     private final Replica replica;
 
-    /** Supplies the latest lease deadline for this run right. Throws if the lease has expired. */
+    /** Supplies the latest lease deadline. Throws if the lease has expired. */
     private final LongSupplier leaseDeadline;
 
     private final Runnable abortCheck;
@@ -84,13 +85,19 @@ final class ReplicaStartSequence {
     private final Confinement confinement;
     private final int clusterVersion;
 
-    /** The base epoch returned by {@link DiskCopyFiles#prepareForSync}. */
+    /**
+     * Identifies an older local copy of the disks that allows a partial resync; see {@link
+     * DiskCopyFiles#prepareForSync}.
+     */
     private Optional<Epoch> baseEpoch = Optional.empty();
 
     /** True once the guest's CPUs may have started. */
     private boolean guestMayHaveRun;
 
-    /** Decided once, because the taps and the processes must agree. */
+    /**
+     * Whether the processes run with reduced privileges. This is decided once, because the tap
+     * devices must be created to match.
+     */
     private boolean confined;
 
     ReplicaStartSequence(
@@ -118,15 +125,17 @@ final class ReplicaStartSequence {
         this.clusterVersion = clusterVersion;
     }
 
-    /** Returns once the guest's CPUs are running. Cleans up on failure. */
+    /**
+     * Starts a standalone VM and returns once the guest's CPUs are running. Cleans up on failure.
+     */
     void run(DiskHistory history) throws IOException {
         runWithRollback(
                 replica.manifest().spec().runsOnXen() ? () -> startOnXen(history) : () -> startStandalone(history));
     }
 
     /**
-     * Starts the receiving side of lockstep, a mirror or a migration. Returns once QEMU (for a
-     * mirror, the storage daemon) is listening for the primary. Cleans up on failure.
+     * Starts a lockstep secondary, disk mirror or migration target. Returns once it is listening
+     * for the primary. Cleans up on failure.
      */
     void runAsSecondary(PairPurpose purpose, RunRight primary, DiskHistory history) throws IOException {
         runWithRollback(() -> {
@@ -175,7 +184,8 @@ final class ReplicaStartSequence {
         var runRight = replica.runRight();
         var spec = replica.manifest().spec();
         abortCheck.run();
-        // Storage and network setup are independent and each spawns several processes.
+        // Set up storage and network in parallel. They are independent, and each spawns several
+        // processes.
         Await.runConcurrently(
                 () -> {
                     if (!spec.disks().isEmpty()) {
@@ -221,8 +231,11 @@ final class ReplicaStartSequence {
     }
 
     /**
-     * Creates new disks now, and returns what is left to do while the storage daemon starts. A
-     * brief loss of the lease kills a starting daemon, which must not cost hours of copying.
+     * Prepares the disks now if any disk is new. Otherwise the returned preparer does so while the
+     * storage daemon starts.
+     *
+     * <p>Creating a disk can take hours, so it must not overlap with the daemon's start: even a
+     * brief loss of the lease kills a starting daemon, and the copy would have to be redone.
      */
     private DiskPreparer prepareDisks(DiskHistory history) throws IOException {
         if (history.hasRun() && history.newDiskNames().isEmpty()) {
@@ -234,7 +247,7 @@ final class ReplicaStartSequence {
 
     private void startOnXen(DiskHistory history) throws IOException {
         var spec = replica.manifest().spec();
-        // The storage daemon has to mount its exports.
+        // On Xen, the storage daemon needs root privileges to mount its exports.
         confined = false;
         abortCheck.run();
         startStorage(replica.runRight(), spec, prepareDisks(history), allDiskIndexes(spec), history.hasRun());
@@ -248,7 +261,8 @@ final class ReplicaStartSequence {
         replica.onGuestStarting();
         guestMayHaveRun = true;
         guest.resume();
-        // Only now: a later process of the node would leave a paused domain as it is.
+        // Mark the replica as running only after the resume. If the node crashed between the two
+        // steps in the opposite order, the Xen domain would stay paused.
         replica.saveManifest(replica.manifest().toRunning());
         if (!replica.markRunning()) {
             throw processes.earlyExitError("The storage daemon", Role.STORAGE);
@@ -291,7 +305,7 @@ final class ReplicaStartSequence {
                         .listen());
     }
 
-    /** Sets up storage and muted taps for a QEMU that receives its guest from another server. */
+    /** Sets up storage and network for a QEMU that receives its guest from another server. */
     private void prepareForIncomingGuest(DiskPreparer preparer, List<Integer> exportedDiskIndexes, boolean comparedTrafficOnly)
             throws IOException {
         var spec = replica.manifest().spec();
@@ -306,7 +320,10 @@ final class ReplicaStartSequence {
         abortCheck.run();
     }
 
-    /** Keeps the taps out of their bridges, because the running guest uses the same addresses. */
+    /**
+     * Creates tap devices whose output is blocked. They are not attached to their bridges, because
+     * the guest is still using the same addresses on the other server.
+     */
     private void createMutedTaps(boolean comparedTrafficOnly) {
         recreateTaps(replica.taps(), comparedTrafficOnly);
         configureNics();
@@ -355,16 +372,18 @@ final class ReplicaStartSequence {
         return new PairQmp(replica.runRight(), replica::storageQmp);
     }
 
-    /** Exports what the primary needs to copy only the differences. */
+    /**
+     * Exports a flush counter and disk checksums, so that the primary can copy only the blocks that
+     * differ.
+     */
     private void offerPartialResync(PairQmp exporter, PairPurpose purpose) throws IOException {
         FlushCounter.export(settings, replica, exporter, clusterVersion);
         ChecksumProvider.offer(settings, replica, exporter, purpose);
     }
 
     /**
-     * Starts a migration target next to a mirror's storage daemon, for the guest that is using the
-     * mirror's disks. On failure the mirror is unchanged.
-     *
+     * Adds a migration target QEMU to this mirror. The remote guest is already using the mirror's
+     * disks and is about to migrate here. On failure, the mirror is unchanged.
      * @return the address on which the target listens
      */
     PairAddress startTargetOnMirror(List<String> taps) throws IOException {
@@ -392,8 +411,8 @@ final class ReplicaStartSequence {
     }
 
     /**
-     * Installs the packet filter before attaching the taps to their bridges. Taps left by the
-     * previous epoch are reused, with their output still blocked.
+     * Installs the packet filter, then attaches the tap devices to their bridges. Devices from the
+     * VM's previous replica are reused; their output stays blocked.
      */
     private void connectNetwork(VmSpec spec) {
         boolean comparedTrafficOnly = spec.level() == ProtectionLevel.SYSTEM;
@@ -406,7 +425,9 @@ final class ReplicaStartSequence {
         replica.attachTapsToBridges();
     }
 
-    /** A reused tap may have had other settings. */
+    /**
+     * Applies each NIC's IPv6 and VLAN settings, since a reused tap may have had different ones.
+     */
     private void configureNics() {
         var nics = replica.manifest().spec().nics();
         for (int i = 0; i < nics.size(); i++) {
@@ -438,6 +459,7 @@ final class ReplicaStartSequence {
     }
 
     /**
+     * Starts the storage daemon and exports the given disks.
      * @param mayBeLocked whether a server that previously ran this VM may still hold a disk lock
      */
     private void startStorage(
@@ -446,7 +468,8 @@ final class ReplicaStartSequence {
         var files = replica.files();
         var qmp = new AtomicReference<QmpClient>();
         access.beforeStorageStart(confined);
-        // Safe in parallel: the daemon opens disks only on request.
+        // These steps can run in parallel, because the daemon does not open the disks until it is
+        // asked to.
         Await.runConcurrently(
                 () -> {
                     processes.start(Role.STORAGE, QemuCommand.storageDaemonArgs(settings, files));
@@ -471,7 +494,8 @@ final class ReplicaStartSequence {
     }
 
     /**
-     * @param remoteDiskSizes the sizes of the disks that the source still has open, by their numbers
+     * Starts the QEMU that receives a migration.
+     * @param remoteDiskSizes the sizes of the disks that the source still has open, by disk index
      */
     private QmpClient startTargetQemu(Map<Integer, Long> remoteDiskSizes) throws IOException {
         return replica.manifest().spec().adopted().isPresent()
@@ -540,7 +564,7 @@ final class ReplicaStartSequence {
             cleaner.killAndRemove(replica.files(), Optional.of(replica.manifest()));
             replica.files().delete();
         } catch (IOException | RuntimeException e) {
-            // Keep the manifest so that a later stop, start or clean finds the leftovers.
+            // The manifest is kept, so that a later cleanup can find the leftovers.
             log.error("{}: cleanup failed", replica.runRight(), e);
         }
     }

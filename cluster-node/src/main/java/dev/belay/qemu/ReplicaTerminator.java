@@ -21,7 +21,10 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Ends replicas and clears away what is left of them. */
+/**
+ * Terminates replicas (VM processes) and removes their files and tap devices. Successive replicas
+ * of a VM are numbered by epoch.
+ */
 final class ReplicaTerminator {
     private static final Logger log = LoggerFactory.getLogger(ReplicaTerminator.class);
     private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(12);
@@ -36,12 +39,12 @@ final class ReplicaTerminator {
     }
 
     /**
-     * Ends the VM's replicas up to this epoch, after whatever is being done with them.
-     *
-     * @return that a guest was asked, and had to be killed
+     * Waits for the VM's queued work, then terminates its replicas up to the given epoch.
+     * @return a message if a guest ignored the shutdown request and had to be killed
      */
     Optional<String> stop(VmName vm, Epoch maxEpoch, StopMode mode) throws IOException {
-        // What is being done with them may wait for their disks, and we for it.
+        // Do this outside the work queue, where earlier work may be stuck waiting for the replicas'
+        // disks.
         context.replicas().all().stream()
                 .filter(replica -> replica.runRight().vm().equals(vm))
                 .filter(replica -> !replica.runRight().epoch().isAfter(maxEpoch))
@@ -49,7 +52,10 @@ final class ReplicaTerminator {
         return context.workQueue().runExclusively(vm, () -> terminateUpTo(vm, maxEpoch, mode));
     }
 
-    /** Shortens a shutdown that already waits for this guest. */
+    /**
+     * Speeds up a graceful shutdown that is already in progress. {@code LEAVE} shortens its
+     * timeout, and {@code KILL} ends it immediately.
+     */
     private static void shortenShutdown(Replica replica, StopMode mode) {
         switch (mode) {
             case SHUTDOWN -> {}
@@ -69,17 +75,17 @@ final class ReplicaTerminator {
     }
 
     /**
-     * Ends one replica, whatever is left of it, and forgets it.
-     *
-     * @param tapsToKeep taps that the next epoch takes over
-     * @return that its guest was asked, and had to be killed
+     * Terminates one replica, cleans up after it and unregisters it.
+     * @param tapsToKeep the tap devices that the VM's next replica will reuse
+     * @return a message if the guest ignored the shutdown request and had to be killed
      */
     Optional<String> terminate(ReplicaFiles files, StopMode mode, List<String> tapsToKeep)
             throws IOException {
         var replica = context.replicas().find(files).orElse(null);
         var killNotice = Optional.<String>empty();
         if (replica != null) {
-            // A secondary's guest only follows; nobody asks it anything.
+            // A secondary's guest is only a copy of the primary's guest, so it is killed without a
+            // shutdown request.
             if (mode != StopMode.KILL
                     && replica.isRunning()
                     && !(replica.status().pairRole() instanceof PairRole.Secondary)) {
@@ -91,7 +97,7 @@ final class ReplicaTerminator {
                                                 : replica.shutdownTimeout());
             }
             replica.killMainProcess();
-            // Also when it ended by itself: its clearing away may still go on.
+            // Wait even if the replica exited by itself, because its cleanup may still be running.
             if (!replica.awaitExit(EXIT_TIMEOUT)) {
                 log.warn("{} was killed, but its exit is not confirmed yet", replica.runRight());
             }
@@ -110,9 +116,13 @@ final class ReplicaTerminator {
         return killNotice;
     }
 
-    /** Kills everything that Belay ever started here, and removes what it needed. */
+    /**
+     * Kills every process that Belay started on this server, and removes the taps, packet filter
+     * and stale files.
+     */
     void killAllAndCleanUp() throws IOException {
-        // As a stop does: no work under way waits for them any longer.
+        // Kill outside the work queue first, to unblock any work that is waiting for these
+        // processes.
         context.replicas().all().forEach(Replica::killMainProcess);
         terminateAll();
         ReplicaCleaner.killAll(ReplicaCleaner.findProcessesUsing(ReplicaFiles.root(context.settings().runDir())));
@@ -121,7 +131,7 @@ final class ReplicaTerminator {
         removeStaleFiles();
     }
 
-    /** Ends every replica here. One that cannot be ended keeps none of the others alive. */
+    /** Terminates every replica, continuing past failures and reporting them at the end. */
     private void terminateAll() {
         var failures = new ArrayList<String>();
         for (var files : ReplicaFiles.listAll(context.settings().runDir())) {
@@ -136,7 +146,7 @@ final class ReplicaTerminator {
         }
     }
 
-    /** Removes old files of VMs. If a disk refuses that, they stay: they are in nobody's way. */
+    /** Removes stale VM files. A failure is only logged, because the files are harmless. */
     private void removeStaleFiles() {
         try {
             removeOverlays();
@@ -158,8 +168,8 @@ final class ReplicaTerminator {
     }
 
     /**
-     * Returns at once. The next epoch takes the taps over when it starts here soon; it may start
-     * elsewhere, or never.
+     * Schedules the removal of the VM's tap devices and returns immediately. The devices are kept
+     * if the VM restarts on this server in the meantime.
      */
     void removeTapsLater(VmName vm) {
         Thread.ofVirtual()

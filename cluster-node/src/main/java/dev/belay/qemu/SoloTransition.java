@@ -20,7 +20,12 @@ import java.util.function.ToLongFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Halves that the journal has picked go on alone. */
+/**
+ * Dissolves a pair of replicas (a VM's processes on two servers), so that the local replica
+ * continues alone ("goes solo"). The cluster has already chosen this replica as the winner and its
+ * peer as the loser. If the winner is the primary, it stops replicating. If it is the secondary, it
+ * takes over the guest.
+ */
 final class SoloTransition {
     private static final Logger log = LoggerFactory.getLogger(SoloTransition.class);
 
@@ -29,7 +34,7 @@ final class SoloTransition {
     private final PairRegistry pairs;
     private final PairSyncManager syncManager;
 
-    /** The deadline of a right's lease; fails when it is over. */
+    /** Returns the replica's lease deadline, and throws if the lease has expired. */
     private final ToLongFunction<RunRight> leaseDeadline;
 
     SoloTransition(
@@ -48,7 +53,7 @@ final class SoloTransition {
     List<Timing> goSolo(RunRight winner, RunRight loser) throws IOException {
         var member = pairs.find(winner).orElse(null);
         if (member == null || !member.state().peer().equals(loser)) {
-            // That pair is over.
+            // The pair has already been dissolved.
             return List.of();
         }
         var replica = member.replica();

@@ -36,7 +36,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** What stops a spec from running on this server. */
+/** Checks whether a VM can run on this server, based on the VM's specification. */
 public final class SpecCheck {
     private static final Pattern MAC = Pattern.compile("([0-9a-fA-F]{2}:){5}[0-9a-fA-F]{2}");
     private static final Pattern INTERFACE_NAME = Pattern.compile("[A-Za-z0-9_.-]{1,15}");
@@ -59,8 +59,8 @@ public final class SpecCheck {
     }
 
     /**
-     * What can run nowhere. Looks at the spec only, and always before a start: its words end up in
-     * command lines.
+     * Returns the errors that make the specification invalid on any server. Must be called before
+     * every start, because the specification's values end up in command lines.
      */
     public static List<String> validate(VmSpec spec) {
         var problems = new ArrayList<String>();
@@ -70,7 +70,7 @@ public final class SpecCheck {
         if (spec.nics().size() > QemuCommand.MAX_NICS) {
             problems.add("A VM can have at most " + QemuCommand.MAX_NICS + " NICs.");
         }
-        // What cloud-init reads takes the place of the last one.
+        // The cloud-init seed image occupies the last disk slot.
         int maxDisks = QemuCommand.MAX_DISKS - (spec.cloudInit().isPresent() ? 1 : 0);
         if (spec.disks().size() > maxDisks) {
             problems.add("A VM can have at most " + maxDisks + " disks.");
@@ -128,7 +128,10 @@ public final class SpecCheck {
         }
     }
 
-    /** Those that are not told yet are looked for with the files. */
+    /**
+     * Fills in missing disk formats so that validation passes. The real formats are detected later,
+     * when the files are checked.
+     */
     private static VmSpec withPlaceholderFormats(VmSpec spec) {
         return spec.withDisks(
                 spec.disks().stream()
@@ -136,7 +139,10 @@ public final class SpecCheck {
                         .toList());
     }
 
-    /** What is wrong here and now. Blocks. */
+    /**
+     * Returns the problems that currently keep the VM from running on this server. This method
+     * blocks.
+     */
     List<String> problems(VmSpec spec) {
         var problems = new ArrayList<>(validate(withPlaceholderFormats(spec)));
         if (!problems.isEmpty()) {
@@ -216,9 +222,9 @@ public final class SpecCheck {
     }
 
     /**
-     * What a VM that is about to be made or changed lacks here, and what will harm it. It has to
-     * meet more than one that has run for years, which nothing new may keep from starting again.
-     * Blocks.
+     * Returns the problems and warnings for a VM that is about to be created or changed. The
+     * additional checks are not part of {@link #problems}, because they must not prevent an
+     * existing VM from restarting. This method blocks.
      */
     EligibilityReport checkNewOrChanged(VmSpec spec) {
         var problems = new ArrayList<>(problems(spec));
@@ -242,7 +248,7 @@ public final class SpecCheck {
         return new EligibilityReport(problems, warnings, Map.of());
     }
 
-    /** Opening the device also loads its module. */
+    /** Checks for vhost-net by opening the device, which also loads its kernel module. */
     private static void checkVhost(List<String> problems) {
         try {
             FileChannel.open(Path.of("/dev/vhost-net"), StandardOpenOption.WRITE).close();
@@ -260,7 +266,7 @@ public final class SpecCheck {
         }
         var disk = withDetectedFormat(BootOrder.disk(spec).orElseThrow());
         var layout = BootLayout.of(settings, disk.path().orElseThrow(), disk.format());
-        // With an ISO, somebody may be about to install another system.
+        // With an ISO inserted, the user may be about to install another operating system.
         boolean isMismatchFatal =
                 layout == BootLayout.UEFI_ONLY
                         && spec.cdroms().stream().allMatch(drive -> drive.image().isEmpty());
@@ -286,7 +292,7 @@ public final class SpecCheck {
     private void checkNewDisk(VmName vm, DiskSpec disk, List<String> problems, List<String> warnings) {
         var imageProblem = disk.path().flatMap(path -> imageCheck.newDiskProblem(disk, path));
         imageProblem.ifPresent(problems::add);
-        // An imported disk is already stored here.
+        // An imported disk is already stored on this server, so it needs no additional space.
         if (imageProblem.isPresent()
                 || disk.kind() != DiskKind.MIRRORED
                 || ImportedDisks.of(settings).contains(vm, disk)) {
@@ -324,7 +330,10 @@ public final class SpecCheck {
                 .toList();
     }
 
-    /** Before a guest that runs elsewhere comes to rely on this server. Blocks. */
+    /**
+     * Throws if the VM cannot run on this server. Call this before the server becomes the VM's
+     * secondary or migration target. This method blocks.
+     */
     void requireRunnable(VmSpec spec) {
         var problems = problems(spec);
         if (!problems.isEmpty()) {
@@ -370,7 +379,10 @@ public final class SpecCheck {
                 : new ImageCheck.Format(disk.format());
     }
 
-    /** Those that nobody gave, by the names of their disks. Blocks. */
+    /**
+     * Detects the format of each disk that has no explicit format, and returns the results by disk
+     * name. This method blocks.
+     */
     Map<String, String> detectFormats(VmSpec spec) {
         var formats = new HashMap<String, String>();
         for (var disk : spec.disks()) {

@@ -17,15 +17,18 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /**
- * What keeps VMs from running here, for who asks every few seconds. To look into an image takes a
- * program, so that is done again only when one of the files or bridges has come, gone or been
- * replaced, and now and then. A guest that writes to its disk elsewhere changes none of that.
+ * Caches the problems that prevent a VM from running on this server. Callers poll every few
+ * seconds, and the check is slow because it runs an external program.
+ *
+ * <p>The check is repeated when the entry expires or the VM's specification changes. It is also
+ * repeated when one of the VM's files or network bridges appears, disappears or is replaced. Writes
+ * to a disk do not invalidate an entry.
  */
 final class SpecCheckCache {
-    /** What was well and is not may lie deeper than the files that the spec names. */
+    /** Even a successful result expires, because not every new problem changes the fingerprint. */
     private static final Duration SUCCESS_TTL = Duration.ofMinutes(5);
 
-    /** Somebody may be mending it. */
+    /** Short, because an operator may be fixing the problem. */
     private static final Duration FAILURE_TTL = Duration.ofSeconds(30);
 
     private record Entry(VmSpec spec, List<String> fingerprint, List<String> problems, long checkedAtNanos) {
@@ -40,16 +43,12 @@ final class SpecCheckCache {
     private final LongSupplier nanoClock;
     private final Map<VmName, Entry> entries = new ConcurrentHashMap<>();
 
-    /**
-     * @param check takes its time
-     * @param nanoClock in nanoseconds
-     */
     SpecCheckCache(Function<VmSpec, List<String>> check, LongSupplier nanoClock) {
         this.check = check;
         this.nanoClock = nanoClock;
     }
 
-    /** Blocks. */
+    /** Returns the VM's problems. This method blocks. */
     List<String> problems(VmSpec spec) {
         var fingerprint = fingerprint(spec);
         long now = nanoClock.getAsLong();
@@ -58,7 +57,7 @@ final class SpecCheckCache {
             return cached.problems();
         }
         var problems = check.apply(spec);
-        // Those of VMs that are gone go, too.
+        // Evict old entries, such as those of removed VMs.
         entries.values().removeIf(entry -> now - entry.checkedAtNanos() > 2 * SUCCESS_TTL.toNanos());
         entries.put(spec.name(), new Entry(spec, fingerprint, problems, now));
         return problems;

@@ -14,7 +14,10 @@ import dev.belay.qemu.disk.DiskFiles;
 import java.io.IOException;
 import java.util.Optional;
 
-/** Queues, reports and cancels the disk copies and overlay merges of one start. Thread-safe. */
+/**
+ * Tracks the slow disk operations of one VM start, such as copying an image or merging an overlay.
+ * It queues them, reports their progress and lets them be canceled. Thread-safe.
+ */
 final class StartupCopyTracker implements CopyMonitor {
     private final BulkQueue queue;
     private final VmSpec spec;
@@ -28,7 +31,10 @@ final class StartupCopyTracker implements CopyMonitor {
         this.cancellationCheck = cancellationCheck;
     }
 
-    /** Prepares the disks. A VM that has run before may be failing over, so it is never queued. */
+    /**
+     * Prepares the disks. Only a VM's first start may wait in the queue, because any later start
+     * could be a failover.
+     */
     void prepare(DiskFiles disks, Epoch epoch, DiskHistory history) throws IOException {
         mayBeQueued = !history.hasRun();
         try {
@@ -64,7 +70,10 @@ final class StartupCopyTracker implements CopyMonitor {
         }
     }
 
-    /** Queues large work that a VM needs in order to start. */
+    /**
+     * Returns an admission policy that runs small jobs immediately. Large jobs are queued with the
+     * same urgency as a VM start.
+     */
     static LocalBackupStore.AdmissionControl admissionControl(BulkQueue queue, int priority, String jobDescription) {
         return (bytes, whileWaiting, work) -> {
             try (var _ = queue.enterIfLarge(bytes, Urgency.START, priority, jobDescription, whileWaiting)) {

@@ -12,8 +12,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * An image on its way to another server. It has time: what the nodes say to each other, and the
- * copies of disks, go over the same network.
+ * Streams an image file to another server at a limited rate, because cluster messages and disk
+ * replication use the same network.
  */
 final class ThrottledImageChannel implements GuestChannel {
     private static final int BLOCK_BYTES = 64 * 1024;
@@ -25,7 +25,7 @@ final class ThrottledImageChannel implements GuestChannel {
     private final Runnable onClose;
     private final AtomicBoolean isClosed = new AtomicBoolean();
 
-    /** When the next block may leave; of the reader only. */
+    /** Accessed only by the reading thread. */
     private long nextBlockAtNanos = System.nanoTime();
 
     ThrottledImageChannel(Path image, Runnable onClose) throws IOException {

@@ -27,9 +27,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Runs an adopted VM's TPM emulator without the VM, confined as at a real start. Blocks. */
+/**
+ * Checks that a VM's TPM emulator (swtpm) works on this server by running the emulator alone, with
+ * the same reduced privileges as in production. This is needed for adopted VMs, which libvirt
+ * defines and Belay manages. All methods block.
+ */
 public final class TrialTpm implements Closeable {
-    /** The watchdog ends the emulator by then, even if the node has exited. */
+    /** The watchdog terminates the emulator after this time, even if the node has exited. */
     private static final Duration LIFETIME = Duration.ofMinutes(4);
 
     private static final int CMD_INIT = 2;
@@ -45,11 +49,12 @@ public final class TrialTpm implements Closeable {
         setMode(Files.createDirectory(stateDirectory), "rwxrwxrwx");
     }
 
-    /** Starts an empty TPM for a trial start. */
+    /** Starts an emulator with empty state, and returns once it listens on the socket. */
     public static TrialTpm listen(QemuSettings settings, VmSpec spec, Path socket)
             throws IOException {
         var command = new ArrayList<>(TpmEmulator.command(settings, spec, socket));
-        // This fails on a server whose swtpm could not load the real state.
+        // Request the VM's TPM profile. An swtpm that rejects the profile could not load the VM's
+        // real state either.
         DomainDefinition.of(spec)
                 .tpmProfile()
                 .ifPresent(name -> command.addAll(List.of("--profile", "name=" + name)));
@@ -63,7 +68,7 @@ public final class TrialTpm implements Closeable {
         }
     }
 
-    /** Fails unless the emulator can load a copy of this state file. */
+    /** Throws unless the emulator can load a copy of the given state file. */
     public static void requireLoadable(QemuSettings settings, VmSpec spec, Path stateFile)
             throws IOException {
         try (var tpm = new TrialTpm(settings)) {
@@ -140,7 +145,8 @@ public final class TrialTpm implements Closeable {
 
     @Override
     public void close() throws IOException {
-        // A canceled adoption must not leave the emulator running.
+        // Clear the interrupt flag temporarily, so that the emulator is killed even if the caller
+        // was canceled.
         boolean interrupted = Thread.interrupted();
         try {
             Tool.run(

@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Work on one VM is done one piece at a time, in no certain order; work on several side by side.
- * All on virtual threads.
+ * Runs tasks for the same VM one at a time, in no guaranteed order, and tasks for different VMs in
+ * parallel. Asynchronous tasks run on virtual threads.
  */
 final class VmWorkQueue {
     private static final Logger log = LoggerFactory.getLogger(VmWorkQueue.class);
@@ -31,15 +31,14 @@ final class VmWorkQueue {
     private final Map<VmName, ReentrantLock> locks = new ConcurrentHashMap<>();
 
     /**
-     * Returns at once; the work waits for its turn.
-     *
-     * @param description goes on from "could not"
+     * Runs the work asynchronously under the VM's lock.
+     * @param description a verb phrase that completes the error message "Could not ..."
      */
     <T> CompletionStage<T> submit(String description, VmName vm, Work<T> work) {
         return runInBackground(description, () -> runExclusively(vm, work));
     }
 
-    /** As {@link #submit}, of what has no result. */
+    /** Like {@link #submit}, for a task without a result. */
     CompletionStage<Void> submitStep(String description, VmName vm, Step step) {
         return runInBackground(
                 description,
@@ -49,7 +48,7 @@ final class VmWorkQueue {
                 });
     }
 
-    /** Waits for the VM's turn and does it here. */
+    /** Waits for the VM's lock and runs the work on the calling thread. */
     <T> T runExclusively(VmName vm, Work<T> work) throws IOException {
         var lock = locks.computeIfAbsent(vm, _ -> new ReentrantLock());
         lock.lock();
@@ -60,7 +59,10 @@ final class VmWorkQueue {
         }
     }
 
-    /** Likewise, unless the turn does not come in time: then nothing is done, and this is false. */
+    /**
+     * Runs the step on the calling thread under the VM's lock. Returns false without running it if
+     * the lock is not acquired in time.
+     */
     boolean tryRunExclusively(Duration timeout, VmName vm, Step step) throws IOException {
         var lock = locks.computeIfAbsent(vm, _ -> new ReentrantLock());
         try {
@@ -88,7 +90,7 @@ final class VmWorkQueue {
                 });
     }
 
-    /** Beside all that goes on, whatever VM it is about. */
+    /** Runs the work asynchronously, without taking any VM's lock. */
     static <T> CompletionStage<T> runInBackground(String description, Work<T> work) {
         var result = new CompletableFuture<T>();
         Thread.ofVirtual()
@@ -107,7 +109,9 @@ final class VmWorkQueue {
         return result;
     }
 
-    /** A method of its own because null is not a value elsewhere. */
+    /**
+     * Returns the null result of a {@code Void} task, so that callers need no NullAway suppression.
+     */
     @SuppressWarnings("NullAway")
     static Void voidResult() {
         return null;

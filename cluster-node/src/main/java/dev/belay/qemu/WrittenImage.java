@@ -16,24 +16,22 @@ import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 
 /**
- * A file as it was written.
- *
- * @param checksum SHA-256 of its bytes, in hexadecimal
+ * The size and checksum of an image file that has been written durably.
+ * @param checksum the file's SHA-256, in hexadecimal
  */
 record WrittenImage(long bytes, String checksum) {
     private static final int BLOCK_BYTES = 64 * 1024;
 
     /**
-     * If gigabytes waited in memory to be written at once, the disk would answer nobody for
-     * seconds, and count as one that has failed.
+     * Flushing gigabytes at once would stall the disk for seconds, and the node would then treat
+     * the disk as failed.
      */
     private static final long MAX_UNFLUSHED_BYTES = 16L << 20;
 
     /**
-     * Returns when all is on the disk.
-     *
-     * @param expectedBytes so many bytes; more than that are not written
-     * @param progress gets the bytes written so far, after each block
+     * Copies the stream to a new file and flushes the file to disk.
+     * @param expectedBytes copying stops once this size has been exceeded
+     * @param progress receives the number of bytes written so far, after each block
      */
     static WrittenImage copy(InputStream from, Path to, long expectedBytes, LongConsumer progress)
             throws IOException {
@@ -60,7 +58,7 @@ record WrittenImage(long bytes, String checksum) {
         return new WrittenImage(bytes, HexFormat.of().formatHex(digest.digest()));
     }
 
-    /** Reads a file that another program has written, and returns when all of it is on the disk. */
+    /** Flushes a file that another program has written, and computes its checksum. */
     static WrittenImage of(Path file, Consumer<ByteCount> progress) throws IOException {
         DurableFile.force(file);
         var checksum = Checksum.of(file, Checksum.cumulativeProgress(Files.size(file), progress));

@@ -1,6 +1,7 @@
 /**
- * Runs VM instances (replicas) on QEMU. Each consists of a storage daemon and a QEMU process, each
- * supervised by its own watchdog (leash). The entry point is {@link QemuHypervisor}.
+ * Runs VM instances (replicas) on QEMU. A replica consists of a storage daemon and a QEMU process.
+ * Each has a watchdog process, which stops it when the server loses its permission to run VMs. The
+ * entry point is {@link QemuHypervisor}.
  */
 @NullMarked
 package dev.belay.qemu;

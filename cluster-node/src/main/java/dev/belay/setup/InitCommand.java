@@ -15,7 +15,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** {@code belay init}: makes this machine the first one of a cluster. */
+/** Implements {@code belay init}, which creates a cluster with this machine as its first node. */
 @Command(
         name = "init",
         description = {
@@ -70,7 +70,6 @@ public final class InitCommand implements Callable<Integer> {
                 });
     }
 
-    /** What to do next: on this machine, or on another one. */
     private String startNodeAndDescribeNextStep() throws IOException, InterruptedException {
         var manualStep = LocalHost.startNode(machineOptions.configFile());
         if (manualStep.isPresent()) {
@@ -100,7 +99,11 @@ public final class InitCommand implements Callable<Integer> {
         }
     }
 
-    /** Unasked only where the kernel does it: a program would take too much from the VMs. */
+    /**
+     * Decides whether to encrypt cluster traffic. If the user gave neither option, traffic is
+     * encrypted only if the kernel supports WireGuard. The userspace implementation would take too
+     * much CPU time from the VMs.
+     */
     private boolean shouldEncrypt(String address) {
         if (requireEncryption && disableEncryption) {
             throw new LocalHost.SetupException("--encrypted and --unencrypted are mutually exclusive");

@@ -27,7 +27,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code belay join}: takes this machine into a cluster. */
+/** Implements {@code belay join}, which adds this machine to an existing cluster. */
 @Command(
         name = "join",
         description = {
@@ -37,7 +37,10 @@ import picocli.CommandLine.Spec;
 public final class JoinCommand implements Callable<Integer> {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(15);
 
-    /** A node that hears others is ready by then, unless the machine is busy. */
+    /**
+     * A node is normally ready within this time. After that, the command suggests checking the
+     * firewall.
+     */
     private static final Duration EXPECTED_READY_TIME = Duration.ofSeconds(20);
 
     @Spec
@@ -124,7 +127,10 @@ public final class JoinCommand implements Callable<Integer> {
         spec.commandLine().getErr().flush();
     }
 
-    /** The address from which this machine would talk to that one; nothing is sent. */
+    /**
+     * Returns the local address that the kernel would use to reach the seed node. No packet is
+     * sent.
+     */
     private static String sourceAddressFor(String seedAddress, int port) throws IOException {
         try (var socket = new DatagramSocket()) {
             socket.connect(new InetSocketAddress(HostAddress.withoutBrackets(seedAddress), port));
@@ -139,7 +145,8 @@ public final class JoinCommand implements Callable<Integer> {
         var body = ApiClient.MAPPER.createObjectNode();
         int dotIndex = token.indexOf('.');
         if (dotIndex < 0) {
-            // Without the fingerprint behind the dot anybody could stand between, and take it.
+            // A token has the form SECRET.FINGERPRINT. Without the fingerprint, the seed node's
+            // certificate cannot be verified, and a man in the middle could steal the secret.
             throw new SetupException(
                     "The token is incomplete. Enter the command exactly as 'belay server add' printed it");
         }
@@ -162,7 +169,7 @@ public final class JoinCommand implements Callable<Integer> {
             var response = client.send("POST", uri, Optional.of(ApiClient.Content.json(body)));
             var json = response.body();
             if (response.status() == 200 && json.isObject()) {
-                // The roster and the tunnel plan are read from a Config.
+                // SavedMembers and TunnelSetup expect the JSON response as a Config.
                 return ConfigFactory.parseString(response.text());
             }
             if (json.hasNonNull("detail") && json.hasNonNull("hint")) {

@@ -23,7 +23,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** This machine and its files, before it is a node: for {@code belay init} and {@code join}. */
+/** Inspects and prepares the local machine for {@code belay init} and {@code belay join}. */
 final class LocalHost {
     static final String CONFIG_TEMPLATE =
             """
@@ -34,7 +34,7 @@ final class LocalHost {
             }
             """;
 
-    /** Why the command cannot do what it should, and what to do. */
+    /** Aborts the command with a message that tells the user the cause and the remedy. */
     static final class SetupException extends RuntimeException {
         SetupException(String message) {
             super(message);
@@ -43,12 +43,11 @@ final class LocalHost {
 
     private LocalHost() {}
 
-    /** What a command does. */
     interface Action {
         void run() throws IOException, InterruptedException;
     }
 
-    /** Runs a command's work, and says in a sentence why it did nothing; the exit code. */
+    /** Runs the action, prints the message of any expected failure, and returns the exit code. */
     static int runAndReport(PrintWriter err, Action action) throws InterruptedException {
         try {
             action.run();
@@ -60,7 +59,6 @@ final class LocalHost {
         }
     }
 
-    /** The name that somebody gave, or this machine's own. */
     static ServerName nodeName(Optional<String> explicitName) {
         try {
             return new ServerName(explicitName.orElseGet(LocalHost::hostName));
@@ -80,7 +78,9 @@ final class LocalHost {
         }
     }
 
-    /** Whose data folder this is, with a machine that is in no cluster yet. */
+    /**
+     * Returns the configured data directory. Throws if this machine already belongs to a cluster.
+     */
     static Path requireUnusedDataDir(Path configFile) throws IOException {
         var config =
                 (Files.exists(configFile)
@@ -108,7 +108,6 @@ final class LocalHost {
         return dataDir;
     }
 
-    /** A setting, with the defaults. */
     static int intSetting(Path configFile, String key) {
         return loadConfig(configFile).getInt(key);
     }
@@ -123,7 +122,6 @@ final class LocalHost {
                 .resolve();
     }
 
-    /** Writes the configuration if there is none. */
     static void writeConfigIfMissing(Path configFile) throws IOException {
         if (!Files.exists(configFile)) {
             Files.createDirectories(configFile.toAbsolutePath().getParent());
@@ -131,7 +129,7 @@ final class LocalHost {
         }
     }
 
-    /** The address by which other machines reach this one, if there is only one that may be it. */
+    /** Returns the machine's external IPv4 address. Throws if it has none or several. */
     static String detectAddress() throws IOException {
         var candidates = candidateAddresses();
         if (candidates.size() == 1) {
@@ -155,8 +153,9 @@ final class LocalHost {
     }
 
     /**
-     * Bridges of containers and the like have addresses that only this machine reaches, and Belay's
-     * tunnel has another card's.
+     * Returns whether other machines may be able to reach the NIC. Container and libvirt interfaces
+     * are reachable only locally. Belay's tunnel is excluded because it has the same address as
+     * another NIC.
      */
     private static boolean isExternalNic(NetworkInterface nic) {
         try {
@@ -169,7 +168,7 @@ final class LocalHost {
         }
     }
 
-    /** Whether a node on this machine could listen there. */
+    /** Returns whether a process on this machine can bind to the address. */
     static boolean isLocalAddress(String address) {
         try (var _ = new DatagramSocket(new InetSocketAddress(HostAddress.withoutBrackets(address), 0))) {
             return true;
@@ -187,8 +186,8 @@ final class LocalHost {
     }
 
     /**
-     * Starts this machine's node where systemd does that, with the usual configuration. Returns
-     * what somebody else has to do for that; empty: nothing.
+     * Starts the node through systemd, provided that the unit exists and the default configuration
+     * file is used. Returns instructions for the user, or empty if the node was started.
      */
     static Optional<String> startNode(Path configFile) throws InterruptedException {
         if (System.getenv("BELAY_CONTAINER") != null) {
@@ -215,7 +214,6 @@ final class LocalHost {
         }
     }
 
-    /** Tells where the web console of this machine's node is. */
     static String webConsoleHint(Path configFile, String address) {
         boolean isPlainHttp =
                 stringSetting(configFile, "belay.http.certificate").isEmpty()

@@ -8,9 +8,9 @@ import java.net.URI;
 import java.time.Duration;
 import java.util.Optional;
 
-/** This machine's node, which has just been started: asked until it answers as it should. */
+/** Calls the API of a local node that has just been started and may not be responding yet. */
 final class LocalNodeClient {
-    /** A first start takes some seconds, and on a busy machine more. */
+    /** The first start takes several seconds, and longer on a busy machine. */
     private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(60);
 
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(3);
@@ -19,14 +19,11 @@ final class LocalNodeClient {
     private final ApiClient.SingleRequestClient client = new ApiClient.SingleRequestClient(REQUEST_TIMEOUT, REQUEST_TIMEOUT);
     private final String baseUrl;
 
-    /**
-     * @param apiPort of its API on loopback
-     */
     LocalNodeClient(int apiPort) {
         baseUrl = "http://127.0.0.1:%d/api/v1".formatted(apiPort);
     }
 
-    /** Repeats a request until it succeeds; empty: it did not in time. */
+    /** Repeats a request until it succeeds. Returns the response body, or empty on timeout. */
     Optional<JsonNode> requestWithRetry(String method, String path) throws InterruptedException {
         return requestWithRetry(method, path, STARTUP_TIMEOUT);
     }
@@ -41,7 +38,7 @@ final class LocalNodeClient {
                     return Optional.of(response.body());
                 }
             } catch (IOException _) {
-                // It is not up yet.
+                // The node is not listening yet.
             }
             Thread.sleep(RETRY_INTERVAL);
         }

@@ -8,7 +8,9 @@ import java.util.Optional;
 import java.util.function.Predicate;
 import picocli.CommandLine.Option;
 
-/** Who this machine is to be in a cluster: the options that {@code init} and {@code join} share. */
+/**
+ * The options that describe this machine. Both {@code belay init} and {@code belay join} use them.
+ */
 final class MachineOptions {
     @Option(
             names = "--name",
@@ -32,14 +34,11 @@ final class MachineOptions {
 
     private final Predicate<String> isLocalAddress;
 
-    /**
-     * @param isLocalAddress whether an address is one of this machine's
-     */
     MachineOptions(Predicate<String> isLocalAddress) {
         this.isLocalAddress = isLocalAddress;
     }
 
-    /** What finds an address when nobody named one. */
+    /** Finds the address to use if {@code --address} is not given. */
     interface AddressDetector {
         String find() throws IOException;
     }

@@ -17,25 +17,27 @@ import java.util.Optional;
 final class TunnelSetup {
     private TunnelSetup() {}
 
-    /** Whether WireGuard could reach others from this address: it does so over IPv4 only. */
+    /** Returns whether the address is usable for the tunnel, which supports only IPv4. */
     static boolean resolvesToIpv4(String address) {
         return LocalTunnel.resolve(address).filter(ip -> !ip.contains(":")).isPresent();
     }
 
     /**
-     * Before this machine becomes a node: one that was here before may have left its tunnel in the
-     * kernel, by which nobody would hear the new one.
+     * Removes any tunnel from an earlier node on this machine. A stale tunnel would make the new
+     * node unreachable.
      */
     static void removeStaleTunnel() {
         Tunnel.removeFromKernel(LocalTunnel::run);
     }
 
-    /** See {@link Tunnel#firewallHint}. */
     static Optional<String> firewallHint(Path configFile) {
         return Tunnel.firewallHint(LocalTunnel::run, LocalHost.intSetting(configFile, "belay.tunnel.port"));
     }
 
-    /** Probes once, and refuses rather than go on unencrypted on a guess. */
+    /**
+     * Detects WireGuard support. Throws if the result is inconclusive, so that a failed probe does
+     * not silently disable encryption.
+     */
     static WireGuard detectWireGuard(Path configFile) {
         return requireConclusive(LocalTunnel.detectWireGuard(LocalHost.stringSetting(configFile, "belay.tunnel.program")));
     }
@@ -49,18 +51,17 @@ final class TunnelSetup {
         return result;
     }
 
-    /** The public half of this machine's key; empty: it cannot encrypt. */
+    /**
+     * Returns this machine's public key, or empty if WireGuard is unavailable. The key is created
+     * on first use.
+     */
     static Optional<String> publicKeyForJoining(Path configFile, Path tunnelDir) throws IOException {
         return detectWireGuard(configFile).isAvailable()
                 ? Optional.of(TunnelKey.loadOrCreate(tunnelDir.resolve("key")).publicKey())
                 : Optional.empty();
     }
 
-    /**
-     * What a node that has just joined begins with.
-     *
-     * @param joinResponse the cluster's answer
-     */
+    /** Returns the tunnel configuration for a node that has just joined. */
     static TunnelPlan initialPlan(Config joinResponse, ServerName self) {
         if (!joinResponse.hasPath("encryption")) {
             return TunnelPlan.NONE;
@@ -70,7 +71,8 @@ final class TunnelSetup {
         if (keys.stream().noneMatch(key -> key.getString("node").equals(self.value()))) {
             return new TunnelPlan(encryption.getLong("changes"), List.of(), false);
         }
-        // Unless all nodes speak encrypted, one of them may have no WireGuard.
+        // "closed" means that all nodes encrypt their traffic and have closed their plaintext
+        // ports. Until then, a peer may lack WireGuard, so the new node sends plaintext.
         boolean isEncryptionEnforced = encryption.getBoolean("closed");
         return new TunnelPlan(
                 encryption.getLong("changes"),

@@ -14,9 +14,15 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The rules of {@code cloudInit} in a VM's specification. */
+/**
+ * Reads and validates the {@code cloudInit} section of a VM specification. An instance holds the
+ * parsed result.
+ */
 public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
-    /** All that is in a specification is stored with the VM, and sent with each of its orders. */
+    /**
+     * The size is limited because the specification is stored in the cluster log and sent to
+     * servers repeatedly.
+     */
     private static final int MAX_BYTES = 16 * 1024;
 
     private static final int MAX_SSH_KEYS = 100;
@@ -114,8 +120,8 @@ public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
     }
 
     /**
-     * Tells what the guest will ignore. These are no errors, because existing VM files and backups
-     * may contain them.
+     * Returns warnings about settings that will not work in the guest. Such settings are still
+     * accepted, because existing specifications and backups may contain them.
      */
     public static List<String> warnings(VmSpec spec) {
         var warnings = new ArrayList<String>();
@@ -143,7 +149,10 @@ public record CloudInitReader(CloudInit cloudInit, CloudNetwork network) {
         return warnings;
     }
 
-    /** Finds likely typos in an IPv4 address. Prefixes of 31 and 32 bits have no such rules. */
+    /**
+     * Returns warnings about likely typos in an IPv4 address or gateway. Skips /31 and /32 subnets,
+     * which follow different rules.
+     */
     static List<String> subnetWarnings(String cidr, Optional<String> gateway) {
         var parts = cidr.split("/", -1);
         int prefixLength = Integer.parseInt(parts[1]);

@@ -8,7 +8,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Reads the boot order, and collects the slots that a specification gives its devices. */
+/**
+ * Reads the boot order and the explicit device slots from a VM specification. A slot is a device's
+ * position on its bus.
+ */
 public final class DeviceReader {
     private final Map<String, Integer> slots = new HashMap<>();
     private int diskIndex;
@@ -32,7 +35,10 @@ public final class DeviceReader {
                 });
     }
 
-    /** Internal disks have no slot, and move to the end of the list. */
+    /**
+     * Reads a disk's slot. Skips the firmware and TPM disks, which have no slot. They do not
+     * advance the index either, because they are later moved to the end of the disk list.
+     */
     void readDiskSlot(FieldReader disk, DiskBus bus) {
         if (bus != DiskBus.FLASH && bus != DiskBus.TPM) {
             readSlot(disk, "disks[%d]".formatted(diskIndex++), Slots.Bus.of(bus));

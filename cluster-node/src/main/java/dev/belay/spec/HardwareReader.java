@@ -13,12 +13,12 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Reads the fields of a specification that make up its {@link Hardware}. */
+/** Reads the {@link Hardware} settings from a VM specification. */
 final class HardwareReader {
     private static final Pattern UUID_PATTERN =
             Pattern.compile("(?i)auto|none|\\p{XDigit}{8}(-\\p{XDigit}{4}){3}-\\p{XDigit}{12}");
 
-    /** No commas, so that a model cannot carry other QEMU options. */
+    /** Excludes commas, which would allow injecting other QEMU options. */
     private static final Pattern CPU_MODEL_PATTERN = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}");
 
     private static final String FLAG_SEPARATOR = ", ?\\+";
@@ -52,7 +52,10 @@ final class HardwareReader {
                 readCpuFlags(vm, modelAndFlags.stream().skip(1).toList()));
     }
 
-    /** Reads {@code cpuFlags}, and adds those that follow the model, as in {@code EPYC,+ibpb}. */
+    /**
+     * Reads {@code cpuFlags}, and appends any inline flags from the {@code cpu} field, as in {@code
+     * EPYC,+ibpb}.
+     */
     private static Optional<List<String>> readCpuFlags(FieldReader vm, List<String> inlineFlags) {
         if (!vm.has("cpuFlags") && inlineFlags.isEmpty()) {
             return Optional.empty();

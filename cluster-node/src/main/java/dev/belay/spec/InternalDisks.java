@@ -10,16 +10,16 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * Adds the disks for UEFI's variables and the TPM's state. Users omit them, but the output of
- * {@code vm show --json} has them, and so does a backup's specification, with an image.
+ * Adds a VM's internal disks, which store its UEFI variables and TPM state. Users do not declare
+ * these disks. However, a specification that comes from {@code vm show --json} or from a backup
+ * already lists them.
  */
 final class InternalDisks {
     private InternalDisks() {}
 
     /**
-     * Returns the disks that were written, followed by the internal disks that the VM needs.
-     *
-     * @param vm collects the faults
+     * Returns the user's disks, followed by the internal disks that the VM needs.
+     * @param vm collects any errors
      */
     static List<DiskSpec> addTo(
             List<DiskSpec> declaredDisks, Firmware firmware, Hardware hardware, FieldReader vm) {
@@ -73,7 +73,11 @@ final class InternalDisks {
         }
     }
 
-    /** UEFI looks for its variables at a fixed address, and finds none in a larger flash. */
+    /**
+     * Returns whether a declared disk can serve as the internal disk. It must not be larger,
+     * because UEFI expects its variables at a fixed address and would not find them in a larger
+     * flash device.
+     */
     private static boolean isValidInternalDisk(DiskSpec disk, DiskSpec internalDisk) {
         return disk.name().equals(internalDisk.name())
                 && disk.kind() == DiskKind.MIRRORED

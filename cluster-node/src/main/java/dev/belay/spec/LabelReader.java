@@ -7,7 +7,10 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 
-/** Reads the fields that describe a VM or relate it to others. No guest sees them. */
+/**
+ * Reads the metadata in a VM specification: description, tags, start dependencies and anti-affinity
+ * group. For the text fields, an empty string means that the field is unset.
+ */
 public final class LabelReader {
     private static final int MAX_DESCRIPTION_LENGTH = 1000;
     private static final int MAX_LABEL_LENGTH = 40;
@@ -17,7 +20,6 @@ public final class LabelReader {
 
     private LabelReader() {}
 
-    /** Returns the description; an empty text means none. */
     public static Optional<String> readDescription(FieldReader vm) {
         return vm.isEmptyText("description")
                 ? Optional.empty()
@@ -43,7 +45,6 @@ public final class LabelReader {
                 });
     }
 
-    /** Returns the anti-affinity group; an empty text means none. */
     public static Optional<String> readAntiAffinityGroup(FieldReader fields) {
         return fields.isEmptyText("apart")
                 ? Optional.empty()

@@ -3,15 +3,16 @@ package dev.belay.spec;
 import java.text.Normalizer;
 import java.util.Locale;
 
-/** A name that is allowed, and like the one that was not. */
+/** Suggests a valid name that resembles an invalid name. */
 final class NameSuggestion {
     private static final int MAX_LENGTH = 31;
 
     private NameSuggestion() {}
 
     /**
-     * @param prefix stands in front of a name that begins with a digit
-     * @return like {@code ; 'rhel65' would do}, or nothing
+     * Returns a suffix for an error message, such as {@code "; 'web-1' would be valid"}, or "" if
+     * there is no suggestion.
+     * @param prefix the text to prepend if the name starts with a digit
      */
     static String of(String name, String prefix) {
         var normalized =

@@ -20,20 +20,21 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * A specification in JSON, as people write it: all of its fields side by side. The model keeps
- * those of the kernel and of the VM's end in groups of their own. A new field of {@link VmSpec} is
- * here by itself.
+ * Converts a {@link VmSpec} to the JSON format that users write. That format flattens nested
+ * records, such as the boot and shutdown settings. New fields of {@link VmSpec} are included
+ * automatically.
  */
 public final class SpecFields {
-    /** Flags of the VM, its disks and its NICs that 0.2.0 does not know. */
+    /** Boolean fields that Belay 0.2.0 would reject. They are therefore written only when true. */
     public static final List<String> FLAGS_OMITTED_WHEN_FALSE =
             List.of("secureBoot2023", "fastPath", "preallocate", "vhost");
 
-    /** The fields of a VM that does not exist: the same names, and nothing in them. */
+    /** All fields with null or empty values, as shown for a VM that does not exist. */
     private static final ObjectNode EMPTY_FIELDS = clearValues(of(VmSpec.of(new VmName("none"), 0)));
 
     /**
-     * The fields that the API shows beside a specification. {@code OpenApiTest} checks the list.
+     * The fields that the API returns in addition to a VM's specification. {@code OpenApiTest}
+     * checks this list.
      */
     public static final List<String> STATUS_FIELDS =
             List.of(
@@ -51,8 +52,7 @@ public final class SpecFields {
         var shutdown = fields.remove("shutdown");
         fields.set("onPowerOff", shutdown.get("onPowerOff"));
         fields.set("shutdownSeconds", shutdown.get("seconds"));
-        // Fields that 0.2.0 does not know appear only when they are set, so that it accepts the
-        // result as input.
+        // Omit newer fields unless they are set, so that Belay 0.2.0 can still read the result.
         for (var field : fields.remove("cloudNetwork").properties()) {
             var value = field.getValue();
             if (!value.isNull() && !(value.isArray() && value.isEmpty())) {
@@ -121,7 +121,8 @@ public final class SpecFields {
     }
 
     /**
-     * Writes a specification's fields beside the other fields of a VM, which has its name already.
+     * Writes a specification's fields into the enclosing JSON object. Skips {@code name}, which
+     * that object already has.
      */
     public static final class UnwrappingSerializer extends StdSerializer<Optional<VmSpec>> {
         UnwrappingSerializer() {
@@ -145,7 +146,6 @@ public final class SpecFields {
         }
     }
 
-    /** A specification as people read and write it: with the images' names alone. */
     private static VmSpec withDisplayImageNames(VmSpec spec) {
         return spec.withDisks(
                         spec.disks().stream()

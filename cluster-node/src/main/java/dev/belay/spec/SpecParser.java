@@ -13,30 +13,31 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Reads VMs' specifications from JSON or YAML, strictly: what is not understood is refused, never
- * left out. All faults are told at once.
+ * Parses VM specifications from JSON or YAML. Unknown fields are rejected instead of ignored, and
+ * all errors are reported together.
  */
 public final class SpecParser {
-    /** How many VMs can be made at once. */
     private static final int MAX_VMS_PER_REQUEST = 50;
 
     private static final String EXPECTED_CONTENT = "fields like name and memoryMiB";
 
     private SpecParser() {}
 
-    /** What became of a text. */
     public sealed interface Result {}
 
     public record Parsed(VmSpec spec) implements Result {}
 
-    /** The text had several documents, or a list, whatever its length. */
+    /** The result for input that is a list or consists of several YAML documents. */
     public record ParsedList(List<VmSpec> specs) implements Result {
         public ParsedList {
             specs = List.copyOf(specs);
         }
     }
 
-    /** The text is no object at all; {@code reason} is a lowercase clause. */
+    /**
+     * The input's syntax or structure is invalid. The reason starts in lowercase, because it is
+     * embedded in a longer message.
+     */
     public record Malformed(String reason) implements Result {}
 
     public record InvalidFields(List<FieldError> errors) implements Result {
@@ -58,7 +59,10 @@ public final class SpecParser {
         }
     }
 
-    /** The objects in a text, be they one, a list or several documents; none if it is malformed. */
+    /**
+     * Returns the JSON object of each VM in the text, without validating it. Returns an empty
+     * stream if the text is malformed.
+     */
     public static Stream<JsonNode> vmObjects(String text, Syntax syntax) {
         try {
             return flatten(DocumentParser.read(text, syntax)).filter(JsonNode::isObject);

@@ -39,17 +39,20 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The rules of a VM's specification, field by field. */
+/**
+ * Reads and validates one VM specification. After an invalid field, it continues with a placeholder
+ * value so that all errors are reported together.
+ */
 public final class SpecReader {
     public static final int MAX_CPUS = 64;
     public static final int MAX_DISKS = 16;
     public static final int MIN_MEMORY_MIB = 16;
     public static final int MAX_MEMORY_MIB = 4 * 1024 * 1024;
 
-    /** QEMU's command has room for no more. */
+    /** Belay reserves only this many device slots for NICs. */
     public static final int MAX_NICS = 4;
 
-    /** The ports of the one controller that a VM has. */
+    /** The number of ports on a VM's single SATA controller. */
     public static final int MAX_SATA_DEVICES = 6;
 
     private static final int MAX_PATH_LENGTH = 1024;
@@ -72,8 +75,8 @@ public final class SpecReader {
     private final FieldReader vm;
 
     /**
-     * Whether this is what {@code vm show --json} printed: it has fields that nobody writes by
-     * hand. Only then are other fields of a VM's state passed over.
+     * Whether the input was copied from {@code vm show --json}. Status fields are ignored in such
+     * input, and rejected otherwise.
      */
     private final boolean isApiOutput;
 
@@ -156,7 +159,7 @@ public final class SpecReader {
                         cloudInit.map(CloudInitReader::network).orElse(CloudNetwork.NONE));
     }
 
-    /** CD drives and SATA disks stand at the same controller. */
+    /** Checks the combined count of CD drives and SATA disks, which share one controller. */
     private void checkSataPorts(List<DiskSpec> disks, List<CdromSpec> cdroms) {
         long sataDisks = disks.stream().filter(disk -> disk.bus() == DiskBus.SATA).count();
         if (sataDisks + cdroms.size() > MAX_SATA_DEVICES) {
@@ -239,7 +242,7 @@ public final class SpecReader {
     private Optional<KernelBoot> readBoot() {
         var kernel = readPath(vm, "kernel");
         var initrd = readPath(vm, "initrd");
-        // Backups and vm show write an empty one.
+        // Backups and vm show write an empty string if there is no command line.
         var commandLine =
                 vm.isEmptyText("commandLine")
                         ? Optional.<String>empty()
@@ -260,9 +263,7 @@ public final class SpecReader {
         return vm.object(element).map(this::readDisk);
     }
 
-    /**
-     * @param deviceType it is, for the proposal of another name
-     */
+    /** Reads a device's name. The device type is used as a prefix when suggesting a valid name. */
     private static String readDeviceName(FieldReader device, String deviceType) {
         var expected = "1 to 31 letters, digits or '-', starting with a letter";
         var name = device.required("name", device.text("name", 200), expected);
@@ -282,7 +283,8 @@ public final class SpecReader {
             disk.addError("kind", "missing; expected " + EnumChoice.DISK_KIND.describeOptions());
         }
         var kind = explicitKind.orElse(DiskKind.SHARED);
-        // A backup's specification names an image of the cluster there.
+        // A specification from a backup may use "path" for the name of an image that the cluster
+        // stores.
         var path = readLocation(disk, "path", isApiOutput || kind.isMade());
         var image = readImage(disk, "image");
         if (disk.has("path") && disk.has("image")) {
@@ -338,8 +340,8 @@ public final class SpecReader {
     }
 
     /**
-     * The disk's format; empty: a server has to look. What it finds stays with the VM, see {@link
-     * DiskFormatResolver}.
+     * Returns the disk's format, or "" if a server must detect it. The detected format is then
+     * stored with the VM; see {@link DiskFormatResolver}.
      */
     private static String readFormat(FieldReader disk, Optional<String> file) {
         var expected = "raw or qcow2";
@@ -413,7 +415,7 @@ public final class SpecReader {
         }
     }
 
-    /** A path, or the name of an image of the cluster, which {@link ImageResolver} looks for. */
+    /** Reads a file path or an image name. {@link ImageResolver} resolves image names later. */
     public static Optional<String> readImage(FieldReader fields, String field) {
         return readLocation(fields, field, true);
     }
@@ -437,7 +439,10 @@ public final class SpecReader {
                 });
     }
 
-    /** What to do about an address where a path should be; may be empty. */
+    /**
+     * Returns a message suffix with advice if the text is a URL instead of a path, and otherwise
+     * "".
+     */
     private static String urlHint(String text) {
         var localPath = text.replaceFirst("^file:(//(localhost)?)?(?=/[^/])", "");
         if (!localPath.equals(text)) {
@@ -454,7 +459,7 @@ public final class SpecReader {
     private static <T> Optional<T> parseName(
             FieldReader fields, String field, String text, Function<String, T> constructor, String suggestion) {
         if (text.isEmpty() && !field.contains("[")) {
-            // The fault was told when it was read.
+            // The error was already recorded when the field was read.
             return Optional.empty();
         }
         try {

@@ -13,15 +13,15 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * Reads public SSH keys in the forms that people paste. Errors never quote the text: it may be a
- * private key.
+ * Reads public SSH keys in OpenSSH or RFC 4716 format. Error messages never quote the input,
+ * because the user may have pasted a private key by mistake.
  */
 final class SshKeys {
     private static final int MAX_LENGTH = 16 * 1024;
     private static final Pattern KEY_PATTERN =
             Pattern.compile("(?:^|\\s)((?:ssh|ecdsa|sk)-\\S++)[ \\t]++([A-Za-z0-9+/=]++)(?:\\s|$)");
 
-    /** How many length-prefixed parts a key has, with its type. */
+    /** The number of length-prefixed fields in the key data, including the type field. */
     private static final Map<String, Integer> FIELD_COUNT_BY_TYPE =
             Map.of(
                     "ssh-ed25519",
@@ -65,7 +65,7 @@ final class SshKeys {
         return Optional.empty();
     }
 
-    /** Converts what PuTTYgen saves as a public key. */
+    /** Converts a key from RFC 4716 format, as written by PuTTYgen, to OpenSSH format. */
     private static String fromRfc4716(String text) {
         var data =
                 text.replaceAll("\\\\\r?\n", "")
@@ -80,7 +80,7 @@ final class SshKeys {
                 .orElse("");
     }
 
-    /** Tells why nobody can log in with this key. */
+    /** Returns why the key will not work for logging in, or empty if it looks valid. */
     static Optional<String> findProblem(String line) {
         return KEY_PATTERN.matcher(line)
                 .results()
@@ -105,7 +105,7 @@ final class SshKeys {
                 });
     }
 
-    /** Splits a key's data; empty if it is malformed. */
+    /** Splits key data into its fields. Returns an empty list if the data is malformed. */
     private static List<String> decodeFields(String base64) {
         try {
             var data = ByteBuffer.wrap(Base64.getDecoder().decode(base64));

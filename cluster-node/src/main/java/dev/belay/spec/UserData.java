@@ -18,11 +18,14 @@ import org.yaml.snakeyaml.nodes.Node;
 import org.yaml.snakeyaml.nodes.ScalarNode;
 
 /**
- * Checks user data and network configuration as cloud-init reads them. It ignores what it cannot
- * use, and tells nobody.
+ * Validates cloud-init user data and network configuration, because cloud-init silently ignores
+ * input that it cannot use.
  */
 final class UserData {
-    /** Headers whose content is not checked; the last four are those of Cloudbase-Init. */
+    /**
+     * User data that starts with one of these headers is accepted without further checks. The last
+     * four belong to Cloudbase-Init, the Windows equivalent of cloud-init.
+     */
     private static final List<String> UNCHECKED_HEADERS =
             List.of(
                     "#include",
@@ -38,7 +41,10 @@ final class UserData {
 
     private UserData() {}
 
-    /** Returns the text without what precedes its header; empty, and a fault, if it has none. */
+    /**
+     * Returns the text without a leading byte order mark or whitespace. If the header is missing,
+     * records an error and returns empty.
+     */
     static Optional<String> read(FieldReader fields, String rawText) {
         var text = rawText.replaceFirst("^\uFEFF", "").stripLeading();
         if (Stream.concat(UNCHECKED_HEADERS.stream(), Stream.of("#", "content-type:", "mime-version:"))
@@ -50,7 +56,7 @@ final class UserData {
         return Optional.empty();
     }
 
-    /** Tells what cloud-init will ignore, and how to fix that. */
+    /** Returns a warning with a remedy if cloud-init will ignore all or part of the user data. */
     static Optional<String> findProblem(String text) {
         var lowercaseText = text.toLowerCase(Locale.ROOT);
         var firstLine = lowercaseText.lines().findFirst().orElse("");
@@ -83,7 +89,7 @@ final class UserData {
                                 .filter(_ -> entries.containsKey("network")));
     }
 
-    /** Tells why a network configuration cannot work. */
+    /** Returns why a network configuration cannot work, or empty if it looks valid. */
     static Optional<String> findNetworkConfigProblem(String text) {
         return checkYaml(
                 text,
@@ -101,7 +107,10 @@ final class UserData {
                 });
     }
 
-    /** Parses without building objects or expanding aliases. */
+    /**
+     * Returns the YAML syntax error, if any, or else the result of applying {@code check} to the
+     * top-level entries. Does not construct objects or expand aliases.
+     */
     private static Optional<String> checkYaml(
             String text, Function<Map<String, Node>, Optional<String>> check) {
         try {

@@ -1,4 +1,4 @@
-/** Parses and validates VM definition files. */
+/** Parses and validates VM specifications. */
 @NullMarked
 package dev.belay.spec;
 

@@ -21,14 +21,17 @@ import javax.net.ssl.TrustManager;
 import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
 
-/** Whose certificates are trusted. */
+/**
+ * Creates client-side TLS contexts that trust either a set of CAs or a single pinned certificate.
+ */
 public final class ClientTls {
-    private static final int TIMEOUT_MILLIS = 10_000; // ms
+    private static final int TIMEOUT_MILLIS = 10_000; 
 
     private ClientTls() {}
 
     /**
-     * @param file a PEM file; empty: whom the system trusts, as the JDK has a list of its own
+     * Returns a context that trusts the certificates in a PEM file. If no file is given, it trusts
+     * the operating system's CA bundle. If that bundle is missing too, it uses the JDK's defaults.
      * @throws IllegalStateException if the certificates cannot be loaded
      */
     public static SSLContext fromCaFile(Optional<Path> file) {
@@ -42,27 +45,30 @@ public final class ClientTls {
         }
     }
 
-    /** Trusts whom the system trusts. */
+    /** Returns a context that trusts the operating system's CA bundle. */
     public static SSLContext systemDefault() {
         return fromCaFile(Optional.empty());
     }
 
-    /** Trusts this one certificate, whatever names it has. */
+    /**
+     * Returns a context that trusts only the certificate with this fingerprint. The host name is
+     * not verified.
+     */
     public static SSLContext pinnedTo(Fingerprint fingerprint) {
         return pinnedTo(Optional.of(fingerprint));
     }
 
     /**
-     * @param fingerprint empty: any
+     * Returns a context that trusts only the certificate with this fingerprint. Without a
+     * fingerprint, the context trusts any certificate.
      */
     public static SSLContext pinnedTo(Optional<Fingerprint> fingerprint) {
         return createContext(new PinningTrustManager(fingerprint));
     }
 
     /**
-     * Looks whether a node shows a certificate that {@code sslContext} does not know.
-     *
-     * @return its fingerprint; empty: it is trusted
+     * Connects to a node and returns the fingerprint of its certificate, or empty if the given
+     * context already trusts the certificate.
      */
     public static Optional<Fingerprint> findUntrustedFingerprint(URI node, SSLContext sslContext) throws IOException {
         try {
@@ -100,7 +106,10 @@ public final class ClientTls {
         }
     }
 
-    /** Trusts the certificate with a fingerprint that somebody has compared, or any. */
+    /**
+     * Accepts only the certificate with the expected fingerprint. Without a fingerprint, it accepts
+     * any certificate.
+     */
     private static final class PinningTrustManager extends X509ExtendedTrustManager {
         private final Optional<Fingerprint> expected;
         private Optional<Fingerprint> presentedFingerprint = Optional.empty();
@@ -171,9 +180,7 @@ public final class ClientTls {
         return context;
     }
 
-    /**
-     * Finds the system's own list: first where Debian and its kin have it, then where Red Hat does.
-     */
+    /** Looks for the CA bundle in the Debian location, and then in the Red Hat location. */
     private static Optional<Path> findSystemCaBundle() {
         return Stream.of("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt")
                 .map(Path::of)

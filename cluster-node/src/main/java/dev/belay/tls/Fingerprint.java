@@ -9,10 +9,8 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 
 /**
- * Tells a certificate from all others, and is short enough for people to compare. Nobody can make
- * another certificate with the same one.
- *
- * @param value of SHA-256, its first half
+ * A hash that securely identifies a certificate and is short enough to compare by eye.
+ * @param value the first 128 bits of the certificate's SHA-256 hash, in base 36
  */
 public record Fingerprint(String value) {
     private static final int HASH_BYTES = 16;
@@ -29,7 +27,7 @@ public record Fingerprint(String value) {
         }
     }
 
-    /** Reads it however somebody has typed it. */
+    /** Parses user input, ignoring case, hyphens and surrounding whitespace. */
     public static Fingerprint parse(String text) {
         return new Fingerprint(text.replace("-", "").strip().toLowerCase(Locale.ROOT));
     }
@@ -39,7 +37,7 @@ public record Fingerprint(String value) {
         return hyphenate(value);
     }
 
-    /** Groups of four are easier to compare and to type. */
+    /** Splits text into groups of four characters, which are easier to compare and type. */
     public static String hyphenate(String text) {
         return GROUP_OF_FOUR.matcher(text).replaceAll("$1-");
     }

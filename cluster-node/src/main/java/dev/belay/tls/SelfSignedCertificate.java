@@ -44,22 +44,22 @@ import org.bouncycastle.asn1.x509.V3TBSCertificateGenerator;
 import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
 
 /**
- * The certificate that a node makes for itself where nobody has given it one. No CA vouches for it,
- * so people compare its fingerprint once.
+ * The TLS certificate that a node generates if none is configured. No CA signs it, so users verify
+ * its fingerprint on first use.
  */
 public final class SelfSignedCertificate {
     private static final String KEY_STORE_FILE = "endpoint.p12";
 
-    /** The certificate without its key, for programs on other machines. */
+    /** Contains the certificate without its private key, so it can be copied to clients. */
     private static final String PEM_FILE = "endpoint.pem";
 
     private static final String ALIAS = "endpoint";
     private static final Duration VALIDITY = Duration.ofDays(3650);
 
-    /** The clock of a new server may be behind, and those of its people, too. */
+    /** Allows for clock skew between a new server and its clients. */
     private static final Duration BACKDATING = Duration.ofDays(30);
 
-    /** Long before it ends there is a new one, as a node may run for a year. */
+    /** The certificate is renewed only at startup, so it must remain valid for a year of uptime. */
     private static final Duration RENEWAL_MARGIN = Duration.ofDays(400);
 
     private static final int SERIAL_BITS = 120;
@@ -75,10 +75,8 @@ public final class SelfSignedCertificate {
     }
 
     /**
-     * Reads the certificate in {@code directory}, and makes one if there is none.
-     *
-     * @param nodeName the node's
-     * @param address the one by which others reach it
+     * Loads the certificate, or creates a new one if it is missing, corrupt or due for renewal.
+     * @param address the address at which clients reach the node
      */
     public static SelfSignedCertificate loadOrCreate(Path directory, String nodeName, String address, Instant now)
             throws IOException {
@@ -104,7 +102,7 @@ public final class SelfSignedCertificate {
                 && certificate.getNotAfter().toInstant().isAfter(now.plus(RENEWAL_MARGIN));
     }
 
-    /** Empty: there is none, or a damaged one. */
+    /** Returns the key store, or empty if it is missing or corrupt. */
     private static Optional<KeyStore> read(Path file) throws GeneralSecurityException {
         var store = KeyStore.getInstance("PKCS12");
         try (var in = Files.newInputStream(file)) {

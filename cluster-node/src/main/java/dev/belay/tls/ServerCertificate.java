@@ -22,13 +22,16 @@ import org.apache.pekko.pki.pem.DERPrivateKeyLoader;
 import org.apache.pekko.pki.pem.PEMDecoder;
 import org.apache.pekko.pki.pem.PEMLoadingException;
 
-/** Shows who the endpoint is: a certificate and its key, from PEM files. */
+/** Loads the API server's TLS certificate and private key from PEM files. */
 public final class ServerCertificate {
     private ServerCertificate() {}
 
     /**
-     * @param certificateFile the server's first, then those that lead to its CA
-     * @throws IllegalArgumentException they are no such files, or do not belong together
+     * Creates a server-side TLS context.
+     * @param certificateFile a file with the server's certificate, followed by any intermediate
+     * certificates
+     * @throws IllegalArgumentException if a file is malformed or the key does not match the
+     * certificate
      */
     public static SSLContext read(Path certificateFile, Path keyFile) throws IOException {
         var chain = readChain(certificateFile);
@@ -52,9 +55,7 @@ public final class ServerCertificate {
         }
     }
 
-    /**
-     * @param store has no password
-     */
+    /** Creates a server-side TLS context from a key store that has no password. */
     static SSLContext createContext(KeyStore store) throws GeneralSecurityException {
         var keyManagers = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         keyManagers.init(store, new char[0]);
@@ -64,7 +65,8 @@ public final class ServerCertificate {
     }
 
     /**
-     * Returns the validity period of the first certificate in a file; empty if it cannot be read.
+     * Returns the validity period of the file's first certificate, or empty if the file cannot be
+     * read.
      */
     public static Optional<ValidityPeriod> validity(Path file) {
         try {
@@ -86,7 +88,7 @@ public final class ServerCertificate {
                 return certificates.toArray(Certificate[]::new);
             }
         } catch (GeneralSecurityException _) {
-            // The exception below tells it.
+            // Reported by the exception below.
         }
         throw new IllegalArgumentException("no PEM certificate found in %s".formatted(file));
     }
@@ -95,7 +97,7 @@ public final class ServerCertificate {
         var text = new String(Files.readAllBytes(file), StandardCharsets.ISO_8859_1);
         try {
             var pem = PEMDecoder.decode(text);
-            // Pekko takes every key of this form for RSA.
+            // Pekko's loader assumes that every PKCS #8 key is an RSA key.
             return pem.label().equals("PRIVATE KEY")
                     ? KeyFactory.getInstance(algorithm)
                             .generatePrivate(new PKCS8EncodedKeySpec(pem.bytes()))
@@ -109,8 +111,8 @@ public final class ServerCertificate {
     }
 
     /**
-     * Whether key and certificate belong together. If they did not, no connection would ever come
-     * about, and nobody be told why.
+     * Returns whether the keys match. With mismatched keys, every handshake would fail with an
+     * obscure error.
      */
     private static boolean isMatchingPair(PrivateKey privateKey, PublicKey publicKey)
             throws GeneralSecurityException {

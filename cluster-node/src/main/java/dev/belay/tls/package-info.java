@@ -1,4 +1,4 @@
-/** Certificates, fingerprints and trust. */
+/** Creates and loads TLS certificates, and determines which certificates clients trust. */
 @NullMarked
 package dev.belay.tls;
 

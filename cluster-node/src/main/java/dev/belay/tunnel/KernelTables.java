@@ -8,8 +8,8 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
 /**
- * Asks the kernel itself for a table of its packet filter: {@code nft} would cost a process each
- * second.
+ * Checks whether an nftables table exists. The check runs every second, so it uses netlink directly
+ * instead of spawning {@code nft}.
  */
 final class KernelTables {
     private static final int AF_NETLINK = 16;
@@ -21,7 +21,7 @@ final class KernelTables {
     private static final short NLMSG_ERROR = 2;
     private static final int NO_SUCH_TABLE = -2;
 
-    /** Of a message: its length, type, flags, number and sender; then the family and two fields. */
+    /** The size of {@code struct nlmsghdr} plus {@code struct nfgenmsg}. */
     private static final int HEADER_BYTES = 20;
 
     private static final int MAX_RESPONSE_BYTES = 8192;

@@ -2,13 +2,12 @@ package dev.belay.tunnel;
 
 import java.util.List;
 
-/** Runs the system's own programs, {@code ip} say. Blocks, but never for long. */
+/** Runs system commands such as {@code ip}. Calls block, with a short timeout. */
 @FunctionalInterface
 public interface SystemTools {
     /**
-     * What a program said, and whether it did what it should.
-     *
-     * @param output standard output and error together
+     * The outcome of a command.
+     * @param output standard output and standard error combined
      */
     record Result(boolean ok, String output) {}
 

@@ -19,42 +19,50 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This node's end of the tunnel. A node starts with or without it: what cannot be done is said in
- * the log, and tried again each second.
+ * This node's end of the WireGuard tunnel that encrypts cluster traffic.
+ *
+ * <p>The journal (the replicated cluster log) holds the desired encryption state, and a local
+ * {@link TunnelPlan} records this node's progress toward it. A node first accepts encrypted
+ * traffic, then sends it, and finally closes its plaintext ports.
+ *
+ * <p>The node starts even if the tunnel cannot be set up. Failures are logged and retried at each
+ * poll, once per second.
  */
 public final class Tunnel {
     private static final Logger LOG = LoggerFactory.getLogger(Tunnel.class);
 
     /**
-     * Who was not heard in so many looks is forgotten. That is longer than any VM waits: a machine
-     * that only stood still goes on with the keys that it has.
+     * A peer's session is reset if the peer sends nothing for this many polls. The interval is
+     * longer than any stall that a VM survives, so a briefly stalled peer can resume with its
+     * existing session keys.
      */
     private static final int POLLS_PER_PEER_CHECK = 5;
 
     /**
-     * For so many seconds the others may read in the journal which key this node will have. Who
-     * does not get there hears it again once it has read that.
+     * This delay lets the other nodes read this node's next key from the journal before the key is
+     * used. A slower node drops this node's traffic until it has read the key.
      */
     private static final int POLLS_BEFORE_KEY_ROTATION = 10;
 
-    /** When nobody has answered by then, a firewall may be in the way. */
+    /**
+     * If no handshake has completed after this many polls, a firewall may be blocking the tunnel.
+     */
     private static final int POLLS_BEFORE_HANDSHAKE_ERROR = 3 * POLLS_PER_PEER_CHECK;
 
-    /** The first probes may arrive while the peer is still setting up its tunnel. */
+    /** The first probes may fail because the peer is still setting up its tunnel. */
     private static final int PROBES_BEFORE_ERROR = 5;
 
     private static final Duration ROTATION_WATCH_DURATION = Duration.ofMillis(900);
     private static final long ROTATION_POLL_MILLIS = 30;
 
     /**
-     * Where the tunnel leads, and by what.
-     *
-     * @param directory of this node's key and its peers
-     * @param address this node's own, which may have to be looked up
-     * @param port UDP, of all nodes
-     * @param livenessPort the port on which each node listens for TCP
-     * @param joinPort that at which machines join: they have no tunnel yet
-     * @param userspaceProgram does WireGuard's work where the kernel has none
+     * The local configuration of the tunnel.
+     * @param directory holds this node's key and its peer list
+     * @param address supplies this node's address, which may require a lookup
+     * @param port the UDP port that all nodes use for the tunnel
+     * @param livenessPort a TCP port on which every node listens, used to probe the tunnel
+     * @param joinPort the port that a new machine uses to join the cluster, before it has a tunnel
+     * @param userspaceProgram the WireGuard implementation to use if the kernel has none
      */
     public record Settings(
             Path directory,
@@ -67,7 +75,9 @@ public final class Tunnel {
             return directory.resolve("key");
         }
 
-        /** While the others do not know the next key yet. */
+        /**
+         * Returns the file that holds a new key until the other nodes have received its public key.
+         */
         Path nextKeyFile() {
             return directory.resolve("key.next");
         }
@@ -86,17 +96,16 @@ public final class Tunnel {
     private Optional<TunnelKey> nextKey = Optional.empty();
     private int pollsWithNextKey;
 
-    /** Whether this process has given the kernel what is planned. */
     private boolean isPlanApplied;
 
-    /** To whom packets take another way than the tunnel, as the log says already. */
+    /** The peers whose traffic bypasses the tunnel, as last logged. */
     private String reportedMisroutedPeers = "";
 
     private boolean lastApplyFailed;
     private int pollCount;
     private final Map<String, Long> receivedBytesByKey = new HashMap<>();
 
-    /** Consecutive failed connections through the tunnel, by node name. */
+    /** The number of consecutive failed probes, by peer name. */
     private final Map<String, Integer> failedProbes = new HashMap<>();
 
     private String cachedPublicKey = "";
@@ -111,15 +120,18 @@ public final class Tunnel {
     }
 
     /**
-     * Takes away what a node that was on this machine before has left in the kernel: nobody hears
-     * it by that any more.
+     * Removes the tunnel and its firewall rules from the kernel. Use this when they are left over
+     * from an earlier cluster membership.
      */
     public static void removeFromKernel(SystemTools tools) {
         TunnelDevice.remove(tools);
         TunnelFirewall.remove(tools);
     }
 
-    /** Makes this node's key at its first start, and the tunnel if there is a plan for one. */
+    /**
+     * Loads this node's key, creating it on first start, and sets up the tunnel if the saved plan
+     * has peers.
+     */
     public synchronized void start() {
         try {
             plan = TunnelPlan.read(settings.peersFile());
@@ -136,20 +148,25 @@ public final class Tunnel {
             LOG.error("tunnel unavailable: {}", e.getMessage());
         }
         if (key.isEmpty() || plan.equals(TunnelPlan.UNKNOWN)) {
-            // A tunnel that the kernel still has lets this node read in the journal what it lacks.
+            // Keep any existing tunnel, because this node needs it to reach the journal and rebuild
+            // its configuration.
             updateFirewall();
             return;
         }
         if (plan.peers().isEmpty()) {
             TunnelDevice.remove(tools);
         }
-        // A process that starts anew finds it, and looks at it later: VMs wait for its lease.
+        // After a process restart the device already exists. Leave its check to the first poll, so
+        // that startup is fast enough to renew the lease that keeps this node's VMs running.
         if (!device.exists()) {
             reconcile();
         }
     }
 
-    /** The next key, unless the power failed when it had just taken the old one's place. */
+    /**
+     * Loads the next key, if there is one. It equals the current key if power failed at the end of
+     * a rotation, and is then discarded.
+     */
     private Optional<TunnelKey> loadNextKey() throws IOException {
         if (!Files.exists(settings.nextKeyFile())) {
             return Optional.empty();
@@ -162,7 +179,7 @@ public final class Tunnel {
         return Optional.of(pendingKey);
     }
 
-    /** Makes what the plan has, and mends it; to be called each second. */
+    /** Applies the plan to the kernel and repairs any deviation. Call this every second. */
     public synchronized void reconcile() {
         if (key.isEmpty()) {
             return;
@@ -208,8 +225,9 @@ public final class Tunnel {
     }
 
     /**
-     * Looks, and goes on looking for most of a second while others are about to take another key:
-     * until this node notices that, it does not hear them.
+     * Calls {@link #reconcile}. If a peer has announced a new key, this method then spends most of
+     * a second watching for that key to come into use. Quick detection matters, because the peer's
+     * traffic is dropped until this node switches too.
      */
     public synchronized void poll() throws InterruptedException {
         reconcile();
@@ -233,7 +251,9 @@ public final class Tunnel {
         }
     }
 
-    /** Whether it is on the disk, and the plan from now on. */
+    /**
+     * Saves the plan and makes it current. Returns false, changing nothing, if it cannot be saved.
+     */
     private boolean trySavePlan(TunnelPlan newPlan) {
         try {
             newPlan.write(settings.peersFile());
@@ -269,7 +289,11 @@ public final class Tunnel {
         return String.join(", ", peers.stream().map(TunnelPeer::name).toList());
     }
 
-    /** A machine that boots with its clock behind would be refused for as long as it is. */
+    /**
+     * Resets the sessions of peers that have sent nothing since the last check. If a peer's clock
+     * went backward at a reboot, WireGuard would otherwise reject its handshakes as replays until
+     * the clock caught up.
+     */
     private void resetSilentPeers() {
         var statuses = TunnelDevice.peerStatuses(tools);
         if (pollCount == POLLS_BEFORE_HANDSHAKE_ERROR && !hasAnyHandshake(statuses)) {
@@ -295,8 +319,8 @@ public final class Tunnel {
     }
 
     /**
-     * What a firewall may have done if the node on this machine hears nobody, with the remedy;
-     * empty: it has no tunnel.
+     * Returns firewall advice for a node that cannot reach its peers, or empty if this machine has
+     * no tunnel.
      */
     public static Optional<String> firewallHint(SystemTools tools, int port) {
         var statuses = TunnelDevice.peerStatuses(tools);
@@ -311,28 +335,28 @@ public final class Tunnel {
                                 .formatted(port));
     }
 
-    // --- What the journal says ------------------------------------------------------------------
 
-    /** The names of peers that are no nodes any more, see {@link TunnelPlan#removedPeers}. */
+    /**
+     * Returns the peers that are no longer cluster members; see {@link TunnelPlan#removedPeers}.
+     */
     public synchronized Set<ServerName> removedPeers(EncryptionState clusterState, Collection<ServerName> nodes) {
         return plan.removedPeers(clusterState, nodes);
     }
 
     /**
-     * Goes one step on the way that the journal wants, if there is one.
-     *
-     * @param self this node
-     * @param otherNodes the nodes that it shall hear
-     * @param allNodesUp whether all nodes are up, and so read the journal
+     * Takes the next step, if any, toward the encryption state in the journal.
+     * @param otherNodes the nodes from which this node should accept traffic
+     * @param allNodesUp whether all nodes are up, and are therefore reading the journal
      */
     public synchronized void advance(
             ServerName self, EncryptionState clusterState, Collection<ServerName> otherNodes, boolean allNodesUp) {
         if (key.isEmpty()) {
             return;
         }
-        // What it tells after this is so.
+        // Update the firewall first, so that the state that this node reports afterward is
+        // accurate.
         updateFirewall();
-        // An older state is what this process has read so far.
+        // The journal is still being replayed, and its state is older than the saved plan.
         if (clusterState.version() < plan.version()) {
             return;
         }
@@ -347,7 +371,7 @@ public final class Tunnel {
             return;
         }
         if (!newPlan.portsClosed()) {
-            // Before the others may speak readably.
+            // Open the ports before the other nodes start sending plaintext.
             updateFirewall();
         }
         if (newPlan.peers().isEmpty() && !oldPlan.peers().isEmpty()) {
@@ -361,8 +385,9 @@ public final class Tunnel {
     }
 
     /**
-     * Takes another key, if the journal wants that: as soon as the others know it. Who is off for a
-     * moment has to read it, too, and if this node leads the journal, nobody else could tell.
+     * Rotates the key if the journal requests it. The rotation waits until all nodes are up and
+     * have had time to read the new key. If this node is the journal leader, a node that missed the
+     * key would have no way to obtain it later.
      */
     private void rotateKeyIfRequested(ServerName self, EncryptionState clusterState, boolean allNodesUp) {
         try {
@@ -401,7 +426,7 @@ public final class Tunnel {
                                         .filter(TunnelDevice.PeerStatus::hasHandshake)
                                         .isPresent())
                         .toList();
-        // A trial that goes by the wire succeeds, too.
+        // Exclude misrouted peers, because a probe that bypasses the tunnel would succeed too.
         var misroutedPeers = connectedPeers.isEmpty() ? connectedPeers : device.misroutedPeers(connectedPeers);
         return connectedPeers.stream()
                 .filter(peer -> !misroutedPeers.contains(peer))
@@ -422,7 +447,7 @@ public final class Tunnel {
         return isReachable;
     }
 
-    /** This node was removed from its cluster: nothing is left of its tunnel. */
+    /** Removes the whole tunnel after this node has been removed from its cluster. */
     public synchronized void tearDown() {
         key = Optional.empty();
         isPlanApplied = false;
@@ -430,16 +455,16 @@ public final class Tunnel {
         removeFromKernel(tools);
     }
 
-    /** Whether this is the first node of a cluster that shall be encrypted from the start. */
+    /**
+     * Returns true if this is the first node of a cluster that is to be encrypted from the start.
+     */
     public synchronized boolean isFoundingEncryptedCluster() {
         return plan.version() == 0 && plan.portsClosed();
     }
 
     /**
-     * What this node tells of itself; empty: it has no key, as its disk is full, say.
-     *
-     * @param otherNodeCount how many other nodes there are
-     * @param encryptionEnabled whether the cluster is to speak encrypted
+     * Returns the public key and tunnel state that this node publishes. The result is empty if the
+     * node has no key, for example because its disk is full.
      */
     public synchronized Optional<NodeKey> nodeKey(ServerName self, int otherNodeCount, boolean encryptionEnabled) {
         boolean encryptsToAll =

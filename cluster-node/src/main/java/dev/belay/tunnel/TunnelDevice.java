@@ -18,11 +18,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The network device {@code belay0} and the ways that lead to it, in the kernel's hands: they
- * outlive the node's process, and whoever makes them again changes nothing.
+ * Configures the WireGuard device {@code belay0} and its routes. This state lives in the kernel and
+ * outlives the node process, and configuring it is idempotent.
  *
- * <p>The tunnel's own packets go by the wire. All others to a peer follow a table of routes, which
- * leads by the wire, too, or by the device.
+ * <p>WireGuard's own packets use the underlying network directly. Other packets to a peer follow a
+ * dedicated routing table, which sends them either directly or through the tunnel.
  */
 final class TunnelDevice {
     static final String NAME = "belay0";
@@ -31,28 +31,30 @@ final class TunnelDevice {
     private static final Path NICS_DIR = Path.of("/sys/class/net");
     private static final Path IPV4_CONF_DIR = Path.of("/proc/sys/net/ipv4/conf");
 
-    /** What encryption adds to a packet, at most. */
     private static final int MAX_OVERHEAD_BYTES = 80;
 
     private static final int DEFAULT_MTU = 1500;
     private static final int MIN_MTU = 1280;
 
-    /** Seconds; so each side soon has a key, and knows when the other one is back. */
+    /** Keepalives establish a session promptly and show when a peer becomes reachable again. */
     private static final int KEEPALIVE_SECONDS = 5;
 
-    /** Before the main table's rule, and before those that people usually make. */
+    /**
+     * The rule priority and the routing table number for {@link #probe} connections. The low
+     * priority numbers put Belay's rules ahead of the main table and of typical user-defined rules.
+     */
     private static final int PROBE_RULE_AND_TABLE = 7352;
 
     private static final int BYPASS_RULE_PRIORITY = 7353;
     private static final int BYPASS_RULE_COUNT = 5;
 
     /**
-     * Container fencing bypasses the tunnel, which may end with the fenced container. Its messages
-     * are signed.
+     * The port for requests to fence (forcibly stop) a containerized node. These signed requests
+     * bypass the tunnel, because the tunnel may go down with that container.
      */
     private static final int CONTAINER_FENCING_PORT = 7399;
 
-    /** The last one of Belay's rules. */
+    /** The priority of the last of Belay's routing rules. */
     static final int PEER_RULE_PRIORITY = 7354;
 
     private static final int PEER_TABLE = 7354;
@@ -61,24 +63,28 @@ final class TunnelDevice {
     private static final Pattern ROUTE =
             Pattern.compile("(?m)^(\\S+) (via \\S+ )?dev (\\S+) .*?src (\\S+)");
 
-    /** Where packets from a certain address go. */
+    /** Matches the output of {@code ip route get} with a source address. */
     private static final Pattern ROUTE_FROM_SOURCE = Pattern.compile("(?m)^(\\S+) from \\S+ .*?\\bdev (\\S+)");
 
-    /** systemd-networkd removes all rules and routes that are neither its own nor the kernel's. */
+    /**
+     * Marks Belay's rules and routes as created by the kernel. Otherwise systemd-networkd would
+     * delete them.
+     */
     private static final String KERNEL_PROTOCOL = "protocol kernel";
 
     private static final Pattern TABLE_ENTRY = Pattern.compile("(?m)^(unreachable )?(\\d\\S+)");
 
-    /** Sources are checked strictly: what comes another way than answers go is dropped. */
+    /**
+     * In strict mode, reverse path filtering drops a packet if the reply would leave through a
+     * different device.
+     */
     private static final String RP_FILTER_STRICT = "1";
 
     private static final String RP_FILTER_LOOSE = "2";
 
     /**
-     * What WireGuard knows of a peer.
-     *
-     * @param hasHandshake whether both have agreed on a session's key
-     * @param receivedBytes bytes that came from it
+     * WireGuard's state for one peer.
+     * @param hasHandshake whether a session key has been negotiated
      */
     record PeerStatus(boolean hasHandshake, long receivedBytes) {}
 
@@ -91,9 +97,10 @@ final class TunnelDevice {
     private int appliedMtu;
 
     /**
-     * @param joinPort TCP: who joins has no tunnel yet, and may have the address of a node
-     * @param userspaceProgram what does WireGuard's work where the kernel has none
-     * @param localAddress this node's address
+     * Creates the object without changing the kernel.
+     * @param joinPort a TCP port that bypasses the tunnel, because a joining machine has no tunnel
+     * yet and may reuse a node's address
+     * @param userspaceProgram the WireGuard implementation to use if the kernel has none
      */
     TunnelDevice(SystemTools tools, int port, int joinPort, String userspaceProgram, Supplier<String> localAddress) {
         this.tools = tools;
@@ -107,7 +114,7 @@ final class TunnelDevice {
         return Files.exists(NICS_DIR.resolve(NAME));
     }
 
-    /** Makes or changes all of it, so that it is as planned. */
+    /** Creates or updates the device, rules and routes for the given peers. */
     void configure(TunnelKey key, List<TunnelPeer> peers) throws IOException {
         if (!exists()) {
             createDevice();
@@ -118,7 +125,8 @@ final class TunnelDevice {
         int mtu = mtu();
         appliedMtu = mtu;
         runOrThrow(wireGuardConfig(key, peers), "wg", "syncconf", NAME, "/dev/stdin");
-        // What comes in by a device without an address is dropped where sources are checked at all.
+        // The device needs an address. Without one, even loose reverse path filtering drops its
+        // incoming packets.
         runOrThrow(
                 "address replace %s/32 dev %s\nlink set dev %s mtu %d up\n"
                         .formatted(localAddress.get(), NAME, NAME, Math.max(MIN_MTU, mtu)),
@@ -133,7 +141,7 @@ final class TunnelDevice {
         return appliedRoutes.stream().mapToInt(DirectRoute::mtu).min().orElse(DEFAULT_MTU) - MAX_OVERHEAD_BYTES;
     }
 
-    /** Whether the MTU of an underlying NIC has changed since {@link #configure}. */
+    /** Returns true if the MTU of an underlying NIC has changed since {@link #configure}. */
     boolean hasStaleMtu() {
         return mtu() != appliedMtu;
     }
@@ -143,8 +151,8 @@ final class TunnelDevice {
         if (kernelResult.ok() || exists()) {
             return;
         }
-        // A session of its own: no terminal ends it with the node. And nothing may come before it,
-        // as nothing comes before a kernel.
+        // A separate session keeps terminal signals for Belay from killing this process. It runs at
+        // top priority because it replaces a kernel driver.
         var userspaceResult =
                 tools.run(
                         "",
@@ -171,7 +179,8 @@ final class TunnelDevice {
     }
 
     private String peerSections(TunnelPeer peer) {
-        // By its next key it may agree on a session already, but not send anything.
+        // The next key has no AllowedIPs, so it can complete a handshake but cannot carry traffic
+        // yet.
         return peerSection(peer, peer.key(), "AllowedIPs = %s/32\n".formatted(peer.address()))
                 + peer.nextKey().map(nextKey -> peerSection(peer, nextKey, "")).orElse("");
     }
@@ -187,9 +196,8 @@ final class TunnelDevice {
                 .formatted(key, peer.address(), port, KEEPALIVE_SECONDS, allowedIps);
     }
 
-    // --- Ways ---------------------------------------------------------------------------------
 
-    /** How the wire leads to a peer. */
+    /** The route to a peer over the underlying network. */
     private record DirectRoute(String via, String nic, String source) {
         int mtu() {
             try {
@@ -201,7 +209,7 @@ final class TunnelDevice {
         }
     }
 
-    /** By address; without those to which no way leads now. */
+    /** Returns the direct routes by peer address, omitting peers that currently have none. */
     private Map<String, DirectRoute> findDirectRoutes(List<TunnelPeer> peers) {
         var directRoutes = new HashMap<String, DirectRoute>();
         var queries =
@@ -225,9 +233,9 @@ final class TunnelDevice {
     }
 
     /**
-     * Before the device is up: whom this node speaks to encrypted gets nothing readable from then
-     * on. Otherwise its kernel would refuse by the wire what has just come by the tunnel, and the
-     * same holds should the device vanish.
+     * Adds fallback "unreachable" routes so that peers that require encryption never get plaintext,
+     * even if the device disappears. This must happen before the device is up. Otherwise the kernel
+     * could send plaintext error replies to packets that arrive through the tunnel.
      */
     private void blockPlaintext(List<TunnelPeer> peers) throws IOException {
         addRules(
@@ -264,8 +272,9 @@ final class TunnelDevice {
                         "route replace %s/32 dev %s src %s table %d %s\n"
                                 .formatted(peer.address(), NAME, source, PEER_TABLE, KERNEL_PROTOCOL));
             } else if (directRoute.isPresent()) {
-                // Smaller packets already: what is under way when the way changes must fit into the
-                // tunnel, or it is lost and sent again 0.2 s later.
+                // Give the direct route the tunnel's MTU too. Larger packets that are in flight
+                // when the route switches to the tunnel would be lost, and retransmitted only 0.2 s
+                // later.
                 routes.append(
                         "route replace %s/32 %sdev %s src %s mtu %d table %d %s\n"
                                 .formatted(
@@ -283,8 +292,8 @@ final class TunnelDevice {
     }
 
     /**
-     * It is an error that a rule is there already, and a rule that is taken away for a moment would
-     * let something out readable.
+     * Adds the rules, ignoring the error for any that already exist. Deleting and re-adding a rule
+     * would briefly let plaintext out.
      */
     private void addRules(String... rules) {
         tools.run(
@@ -295,9 +304,9 @@ final class TunnelDevice {
     }
 
     /**
-     * Those to whom packets go elsewhere than by the device, as the kernel says: all packets to
-     * whom this node speaks encrypted, and those of the trial to others. Somebody has taken away a
-     * rule, a route or the device, or a rule of this server's own comes before Belay's.
+     * Returns the peers whose packets should use the tunnel but are routed elsewhere. This happens
+     * if a rule, route or device was deleted, or if a third-party rule precedes Belay's rules. For
+     * peers that still get plaintext, only the route for probes is checked.
      */
     List<TunnelPeer> misroutedPeers(List<TunnelPeer> peers) {
         var source = localAddress.get();
@@ -321,15 +330,15 @@ final class TunnelDevice {
     }
 
     /**
-     * Whether TCP gets through to a peer by the tunnel, whatever way it takes else: two machines
-     * may have agreed on a key, and a firewall between the device and the programs.
-     *
+     * Returns true if a TCP connection to the peer succeeds through the tunnel, regardless of how
+     * other traffic is routed. A handshake is not enough, because a firewall may still drop the
+     * decrypted packets.
      * @param peerPort a port on which the peer's node listens
      */
     boolean probe(TunnelPeer peer, int peerPort) {
         try (var socket = new Socket()) {
             socket.setReuseAddress(true);
-            // It leaves nothing behind that would be in the next trial's way.
+            // Avoid TIME_WAIT, which would block the next probe from the same port.
             socket.setSoLinger(true, 0);
             socket.bind(new InetSocketAddress(localAddress.get(), port));
             socket.connect(new InetSocketAddress(peer.address(), peerPort), PROBE_TIMEOUT_MILLIS);
@@ -365,8 +374,8 @@ final class TunnelDevice {
     }
 
     /**
-     * While only some nodes speak by the tunnel, answers come another way than questions go, which
-     * a strict filter of sources drops.
+     * Relaxes strict reverse path filtering. While only some nodes send through the tunnel,
+     * requests and replies take different routes.
      */
     private static void allowAsymmetricRouting(List<String> nics) {
         var devices = new ArrayList<>(nics);
@@ -393,13 +402,13 @@ final class TunnelDevice {
         return IPV4_CONF_DIR.resolve(nic).resolve("rp_filter");
     }
 
-    // --- Peers --------------------------------------------------------------------------------
 
-    /** By the peers' keys. */
+    /** Returns each peer's status by public key. */
     static Map<String, PeerStatus> peerStatuses(SystemTools tools) {
         var statuses = new HashMap<String, PeerStatus>();
         for (var line : tools.run("", List.of("wg", "show", NAME, "dump")).output().split("\n")) {
-            // Key, shared key, endpoint, addresses, last agreement, received, sent, keepalive.
+            // Public key, preshared key, endpoint, allowed IPs, last handshake, received, sent,
+            // keepalive.
             var fields = line.split("\t");
             if (fields.length == 8) {
                 statuses.put(
@@ -410,17 +419,19 @@ final class TunnelDevice {
     }
 
     /**
-     * Forgets what WireGuard knows of a peer, and begins anew with it. A machine that boots with
-     * its clock behind is refused otherwise: what it says looks like a repetition.
+     * Removes and re-adds a peer to clear its state. If the peer's clock went backward at a reboot,
+     * WireGuard would otherwise reject its handshakes as replays.
      */
     void resetPeer(TunnelPeer peer) {
         tools.run("", List.of("wg", "set", NAME, "peer", peer.key(), "remove"));
         tools.run(peerSections(peer), List.of("wg", "addconf", NAME, "/dev/stdin"));
     }
 
-    /** Takes all of it away: what goes to peers goes by the wire, readable. */
+    /**
+     * Removes the device, rules and routes. Traffic to peers is then sent directly, in plaintext.
+     */
     static void remove(SystemTools tools) {
-        // One line takes away one of the rules that have this number.
+        // Each "rule del" removes only one of the rules with that priority.
         tools.run(
                 "rule del pref %d\nroute flush table %d\nlink del %s\n"
                                 .formatted(PEER_RULE_PRIORITY, PEER_TABLE, NAME)

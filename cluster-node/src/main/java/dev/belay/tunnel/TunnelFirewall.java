@@ -12,30 +12,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Closes Belay's ports: they answer nobody outside of the tunnel, nor other users of this server
- * than root. The endpoint's is none of them.
+ * Closes Belay's internal ports with nftables, so that they accept only traffic from the encrypted
+ * tunnel and from the local root user. The API port stays open.
  */
 public final class TunnelFirewall {
     private static final Logger LOG = LoggerFactory.getLogger(TunnelFirewall.class);
 
     private static final String TABLE = "belay_tunnel";
 
-    /** From these the kernel takes a port for who names none. */
     private static final Path EPHEMERAL_RANGE_FILE = Path.of("/proc/sys/net/ipv4/ip_local_port_range");
 
-    /** The users of confined QEMUs (confine.c). Their brokers allow only their own VM's ports. */
+    /**
+     * The user IDs of sandboxed QEMU processes (see confine.c). They may connect to ephemeral
+     * ports, because the sandbox already restricts each process to its own VM's ports.
+     */
     private static final String CONFINED_UID_RANGE = "1879048192-1883242495";
 
     private static final int MAX_RANGE_FILE_BYTES = 64;
     private static final String DEFAULT_EPHEMERAL_RANGE = "32768-60999";
 
     /**
-     * What this node listens on.
-     *
-     * @param address on which disks, memory and packets of VMs are served, at any free port
-     * @param tcp those of the node
-     * @param udp likewise
-     * @param publicPorts those to which strangers may come, wherever they are
+     * The ports on which this node listens.
+     * @param address the local address for VM replication traffic, which uses ephemeral ports
+     * @param tcp the node's internal TCP ports
+     * @param udp the node's internal UDP port
+     * @param publicPorts the TCP ports that stay reachable from anywhere
      */
     public record Ports(
             Supplier<String> address, SortedSet<Integer> tcp, int udp, SortedSet<Integer> publicPorts) {
@@ -45,7 +46,7 @@ public final class TunnelFirewall {
         }
     }
 
-    /** Whether the kernel has a table of this name. */
+    /** Checks whether the kernel has an nftables table. */
     @FunctionalInterface
     interface TableLookup {
         boolean exists(String table) throws IOException;
@@ -55,7 +56,7 @@ public final class TunnelFirewall {
     private final Ports ports;
     private final TableLookup tables;
 
-    /** The rules that the kernel got from this process; empty: none. */
+    /** The rules that this process installed, or an empty string if there are none. */
     private String appliedRules = "";
 
     private boolean lastUpdateFailed;
@@ -70,19 +71,20 @@ public final class TunnelFirewall {
         this.tables = tables;
     }
 
-    /** Whether the ports are closed, by whomever. */
+    /** Returns true if the ports are closed, even if another process closed them. */
     boolean arePortsClosed() {
         try {
             return tables.exists(TABLE);
         } catch (IOException _) {
-            // A kernel that does not say so has no other rules than this process made.
+            // If the kernel cannot be queried, assume that it has only the rules that this process
+            // installed.
             return !appliedRules.isEmpty();
         }
     }
 
     /**
-     * Closes the ports, unless the kernel has just these rules: whoever reloads a firewall removes
-     * them, and those of another Belay, or for another range of ports, do not do.
+     * Installs the rules that close the ports. The rules are reinstalled if a firewall reload
+     * removed them, if an earlier Belay process installed them, or if the port range has changed.
      */
     void closePorts() {
         var rules = rules();
@@ -102,7 +104,6 @@ public final class TunnelFirewall {
         appliedRules = succeeded ? rules : "";
     }
 
-    /** Opens the ports if they are closed. */
     void openPorts() {
         if (!arePortsClosed() || checkResult(remove(tools), "cannot reopen Belay's ports")) {
             appliedRules = "";
@@ -110,7 +111,7 @@ public final class TunnelFirewall {
     }
 
     static SystemTools.Result remove(SystemTools tools) {
-        // Added first, as what is not there cannot be deleted.
+        // Add the table first, because deleting a missing table is an error.
         return tools.run(
                 "add table inet %1$s\ndelete table inet %1$s\n".formatted(TABLE),
                 List.of("nft", "-f", "-"));
@@ -131,9 +132,9 @@ public final class TunnelFirewall {
         return String.join(", ", ports.stream().map(String::valueOf).toList());
     }
 
-    /** As nftables has it: from the first to the last one. */
+    /** Returns the range in nftables syntax. */
     private static String ephemeralPortRange() {
-        // The kernel gives such a file at once, or only its beginning.
+        // A sysctl file must be read in a single call, or only its beginning is returned.
         try (var file = Files.newInputStream(EPHEMERAL_RANGE_FILE)) {
             return new String(file.readNBytes(MAX_RANGE_FILE_BYTES), StandardCharsets.US_ASCII)
                     .strip()

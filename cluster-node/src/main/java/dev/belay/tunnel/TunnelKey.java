@@ -17,11 +17,14 @@ import java.util.Base64;
 import java.util.regex.Pattern;
 import javax.crypto.KeyAgreement;
 
-/** A node's key (X25519). Its secret half never leaves the node, and is in no text. */
+/**
+ * A node's X25519 key pair for WireGuard. The private key never leaves the node and never appears
+ * in messages or logs.
+ */
 public final class TunnelKey {
     private static final int KEY_BYTES = 32;
 
-    /** From the secret half and this point the public one follows. */
+    /** Multiplying this point by the private key yields the public key. */
     private static final BigInteger BASE_POINT = BigInteger.valueOf(9);
 
     private static final Pattern BASE64_KEY = Pattern.compile("[A-Za-z0-9+/]{43}=");
@@ -39,13 +42,12 @@ public final class TunnelKey {
     public static TunnelKey random() {
         var secret = new byte[KEY_BYTES];
         new SecureRandom().nextBytes(secret);
-        // As the curve wants it.
+        // Clamp the key as X25519 requires.
         secret[0] &= (byte) 0xf8;
         secret[KEY_BYTES - 1] = (byte) ((secret[KEY_BYTES - 1] & 0x7f) | 0x40);
         return new TunnelKey(secret);
     }
 
-    /** The key in that file, which is made if there is none. */
     public static TunnelKey loadOrCreate(Path file) throws IOException {
         if (Files.exists(file)) {
             var text = Files.readString(file).strip();
@@ -61,7 +63,7 @@ public final class TunnelKey {
         return key;
     }
 
-    /** Nobody but the file's owner can read it, not for a moment. */
+    /** Writes the private key to a file that only its owner can read. */
     public void write(Path file) throws IOException {
         var directory = file.toAbsolutePath().getParent();
         Files.createDirectories(directory);
@@ -69,12 +71,12 @@ public final class TunnelKey {
         DurableFile.writeSecret(file, (privateKey() + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
-    /** The secret half, for WireGuard alone. */
+    /** Returns the private key in Base64. It must be passed only to WireGuard. */
     String privateKey() {
         return Base64.getEncoder().encodeToString(secret);
     }
 
-    /** The public half, by which other nodes know this one. */
+    /** Returns the public key in Base64, which identifies this node to its peers. */
     public String publicKey() {
         try {
             var curve = NamedParameterSpec.X25519;

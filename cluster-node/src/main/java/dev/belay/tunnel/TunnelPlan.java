@@ -17,22 +17,26 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * With whom a node has the tunnel. It is kept in a file, as a node needs it before it hears of the
- * journal: a line for each other node, and one when the ports are closed.
- *
- * @param version how many events of the journal it comes from: of two the one with more is newer
- * @param portsClosed whether Belay's ports answer nobody outside of the tunnel
+ * The desired state of a node's WireGuard tunnel, derived from the journal (the replicated cluster
+ * log). It is saved in a file, because a node needs the tunnel before it can read the journal. The
+ * file has one line per peer, plus a line if the ports are closed.
+ * @param version the number of journal events that the plan reflects; higher is newer
+ * @param portsClosed whether Belay's ports reject traffic from outside the tunnel
  */
 public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClosed) {
     public static final TunnelPlan NONE = new TunnelPlan(0, List.of(), false);
 
     /**
-     * What the first node of a new cluster begins with: it wants encryption, and hears all until
-     * the journal has that. Who joins before would not know it.
+     * The initial plan of the first node of a new encrypted cluster. In this plan, {@code
+     * portsClosed} only records the intent to encrypt. The ports actually stay open until the
+     * journal enables encryption, because a node that joins before then would not use the tunnel.
      */
     public static final TunnelPlan BOOTSTRAP = new TunnelPlan(0, List.of(), true);
 
-    /** What a node has whose file is damaged: any word of the journal is newer than that. */
+    /**
+     * The plan that is used when the file is corrupt. Its version is lower than any version in the
+     * journal.
+     */
     static final TunnelPlan UNKNOWN = new TunnelPlan(-1, List.of(), true);
 
     private static final Comparator<TunnelPeer> BY_NAME = Comparator.comparing(TunnelPeer::name);
@@ -50,20 +54,19 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
     }
 
     /**
-     * What follows for a node from what the journal has.
+     * Returns the next plan on the way to the cluster's encryption state.
      *
-     * <p>Towards encryption it first hears the others by the tunnel, then speaks so to each that
-     * has answered, and closes its ports last. On the way back it opens them first, and speaks
-     * readably only when nobody's are closed.
-     *
-     * @param otherNodes those nodes of the cluster that this one talks to
-     * @param reachableKeys the keys of those that have answered by the tunnel
+     * <p>To enable encryption, a node first accepts tunnel traffic, then sends through the tunnel
+     * to each peer that has responded, and finally closes its ports. To disable it, the node opens
+     * its ports first, and sends plaintext only once all nodes have opened theirs.
+     * @param otherNodes the nodes with which this node communicates
+     * @param reachableKeys the keys of the peers that have responded through the tunnel
      */
     TunnelPlan advance(
             EncryptionState clusterState, Collection<ServerName> otherNodes, Collection<String> reachableKeys) {
         var keys = clusterState.keys().stream().filter(key -> otherNodes.contains(key.node())).toList();
         if (clusterState.enabled()) {
-            // Who has not told its key yet keeps the one that this node was given with the others.
+            // A peer that has not published its key in the journal yet keeps its existing entry.
             var unpublishedPeers =
                     peers.stream()
                             .filter(peer -> otherNodes.contains(new ServerName(peer.name())))
@@ -97,10 +100,10 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
     }
 
     /**
-     * The names of those peers that the cluster has removed. One whose address another node has is
-     * not among them: it is gone for certain, and would get what is meant for that node.
-     *
-     * @param nodes all of the cluster
+     * Returns the peers that are no longer cluster members. The caller may keep these peers in the
+     * tunnel for a while. The result therefore omits a peer whose address was reassigned to a
+     * member, because keeping that peer would misdirect the member's traffic.
+     * @param nodes all current cluster members
      */
     Set<ServerName> removedPeers(EncryptionState clusterState, Collection<ServerName> nodes) {
         var addressesInUse =
@@ -123,7 +126,8 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
         var peer =
                 new TunnelPeer(
                         nodeKey.node().value(), nodeKey.address(), nodeKey.key(), sendEncrypted, nodeKey.nextKey());
-        // Whoever has been heard by its next key has no other one any more, and tells that soon.
+        // A peer that has already used its next key has discarded the old key, even if the journal
+        // does not show that yet.
         return peers.stream()
                         .anyMatch(existing ->
                                 existing.name().equals(peer.name())
@@ -133,9 +137,8 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
     }
 
     /**
-     * What follows when some have been heard by their next keys.
-     *
-     * @param rotatedKeys these keys
+     * Returns a plan in which each peer whose next key is in {@code rotatedKeys} has switched to
+     * that key.
      */
     TunnelPlan withRotatedKeys(Collection<String> rotatedKeys) {
         return new TunnelPlan(
@@ -190,7 +193,7 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
         return new TunnelPlan(version, peers, portsClosed);
     }
 
-    /** Whole or not at all, and on the disk when it returns. */
+    /** Writes the plan atomically and durably. */
     public void write(Path file) throws IOException {
         var lines =
                 peers.stream()

@@ -4,7 +4,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** What encrypts on this machine. It takes root to find out. */
+/**
+ * Describes which WireGuard implementation is available on this machine. Detection requires root.
+ * @param reason why the kernel's implementation cannot be used, or an empty string if it can
+ */
 public record WireGuard(Implementation implementation, String reason) {
     private static final String PROBE_DEVICE = "belay-probe";
     private static final String NO_WG = "the wg command is missing";
@@ -12,26 +15,27 @@ public record WireGuard(Implementation implementation, String reason) {
     private static final String NO_TUN =
             "the kernel does not support WireGuard, and wireguard-go has no /dev/net/tun";
 
-    /** The answers that prove that WireGuard is unavailable. */
     private static final Pattern UNAVAILABLE_ERROR =
             Pattern.compile("(?i)No such file|Unknown device type|not supported|not permitted");
 
-    /** What does the work. */
     public enum Implementation {
         KERNEL,
-        /** A program, at several times the processor time. */
+        /**
+         * A userspace program, which needs several times as much CPU time as the kernel's
+         * implementation.
+         */
         PROGRAM,
         NONE,
         /**
-         * The probe timed out or failed unexpectedly. This must never be taken for {@link #NONE}.
+         * The probe timed out or failed unexpectedly. WireGuard may still be available, so callers
+         * must not treat this as {@link #NONE}.
          */
         UNKNOWN
     }
 
     /**
-     * Finds out what encrypts here.
-     *
-     * @param userspaceProgram what does the work where the kernel cannot
+     * Detects the available implementation.
+     * @param userspaceProgram the implementation to try if the kernel has none
      */
     public static WireGuard detect(SystemTools tools, String userspaceProgram) {
         var wg = tools.run("", List.of("wg", "--version"));
@@ -41,7 +45,8 @@ public record WireGuard(Implementation implementation, String reason) {
                     : new WireGuard(Implementation.UNKNOWN, wg.output().strip());
         }
         var addResult = tools.run("", List.of("ip", "link", "add", PROBE_DEVICE, "type", "wireguard"));
-        // A probe that timed out may have left its device.
+        // "File exists" means that an earlier probe created the device and timed out before
+        // deleting it.
         if (addResult.ok() || addResult.output().contains("File exists")) {
             tools.run("", List.of("ip", "link", "del", PROBE_DEVICE));
             return new WireGuard(Implementation.KERNEL, "");
@@ -66,7 +71,7 @@ public record WireGuard(Implementation implementation, String reason) {
         return implementation == Implementation.KERNEL || implementation == Implementation.PROGRAM;
     }
 
-    /** What to install; empty: nothing is missing. */
+    /** Returns advice on how to make WireGuard available, or empty if it already is. */
     public Optional<String> remedy() {
         return Optional.of(
                         switch (reason) {

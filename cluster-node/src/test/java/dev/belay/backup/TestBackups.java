@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** Writes small backups as a server does. */
+/**
+ * Writes small backups of the VM "web" to a target directory, with the same steps that a server
+ * uses.
+ */
 public record TestBackups(Path target) {
     public static final String SPEC =
             """

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
-/** How commands are let in by nodes that ask for a token or speak HTTPS. */
+/** Tests how CLI commands connect to nodes that require a token or use HTTPS. */
 @Timeout(300)
 class CliAuthenticationTest {
     private static final String TOKEN = "0123456789abcdef";
@@ -49,7 +49,7 @@ class CliAuthenticationTest {
         return commandLine.execute(args.split(" "));
     }
 
-    /** Notes what it is sent, and has no VMs. */
+    /** Records the Authorization header of each request, and responds with an empty VM list. */
     private static final class RecordingServer implements AutoCloseable {
         private final HttpServer server;
         private final Set<String> authHeaders = ConcurrentHashMap.newKeySet();
@@ -155,7 +155,8 @@ class CliAuthenticationTest {
 
             assertThat(runCli(listCommand)).isEqualTo(1);
             assertThat(output.toString()).contains("certificate", "--ca-file");
-            // Nothing was sent: that is certain, and told so.
+            // The TLS handshake failed before the request was sent, so the error must not suggest
+            // that the VM may have started.
             assertThat(runCli("vm start web --api " + node.uri())).isEqualTo(1);
             assertThat(output.toString()).contains("--ca-file").doesNotContain("may or may not");
 

@@ -411,7 +411,7 @@ class CliTest {
         assertThat(out()).contains("Starting, no. 3");
     }
 
-    /** Whoever backs one up must not get another VM's. */
+    /** A script that backs up one VM must not receive the disks of another VM. */
     @Test
     void jsonDiskListIsFilteredByVm() {
         for (var vm : List.of("web", "mail")) {
@@ -451,7 +451,6 @@ class CliTest {
         assertThat(err()).contains("restart, component or system", "'best'");
     }
 
-    /** Waiting for it to run would be in vain. */
     @Test
     void protectDoesNotWaitForStoppedVm() {
         belay("vm create --no-start -f " + specFile);
@@ -630,6 +629,7 @@ class CliTest {
         assertThat(err()).contains("Tried: " + closedUrl, "refused", "--api", "BELAY_API", "--lab");
     }
 
+    /** A lab is a local test cluster. Its {@code lab.json} lists the API address of each node. */
     @Test
     void triesLabNodesInOrder() throws IOException {
         Files.createDirectories(directory.resolve("small"));
@@ -784,7 +784,7 @@ class CliTest {
         assertThat(out()).contains("alpha: ", "in maintenance");
     }
 
-    /** The node that is asked learns of an order a moment after it was taken. */
+    /** A node's view of the cluster may briefly lag behind an accepted request. */
     @Test
     void maintenanceCommandToleratesStaleReads() {
         node.cluster.clearAlphaReservations();
@@ -909,7 +909,7 @@ class CliTest {
 
     @Test
     void everyCommandHasHelp() {
-        // A login names its own node.
+        // Skip the login command, which takes the node's address as an argument instead of --api.
         var commands =
                 CliCommands.all(_ -> Optional.empty()).stream()
                         .filter(command -> !(command instanceof LoginCommand))
@@ -920,7 +920,7 @@ class CliTest {
                         assertThat(help).contains("--api", "--token-file", "--ca-file", "--json"));
     }
 
-    /** Of a command without others below it, or of each of these. */
+    /** Returns the usage messages of all leaf commands. */
     private static List<String> usageMessages(Object command) {
         var commandLine = command instanceof CommandLine existing ? existing : new CommandLine(command);
         return commandLine.getSubcommands().isEmpty()
@@ -965,7 +965,7 @@ class CliTest {
         }
     }
 
-    /** Taken, and nobody listens. */
+    /** Returns a port that is bound but not listening. */
     private int closedPort() throws IOException {
         boundSocket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         return boundSocket.getLocalPort();

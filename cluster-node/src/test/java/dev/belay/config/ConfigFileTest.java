@@ -21,9 +21,12 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Files as people write them: what is wrong is said with its line and what to write. */
+/**
+ * Checks that errors in hand-written configuration files are reported with a line number and a
+ * correction.
+ */
 class ConfigFileTest {
-    /** The setting that is tried stands in line 3. */
+    /** The setting under test is inserted on line 3. */
     private static final String THREE_NODE_CONFIG =
             """
             belay {
@@ -214,7 +217,7 @@ class ConfigFileTest {
         assertThat(errors(validConfig.replace("belay", "Belay")))
                 .anySatisfy(error -> assertThat(error).contains("mean belay?"));
 
-        // Others refer to it, or libraries read it.
+        // A top-level key is allowed if it is used in a substitution or belongs to a library.
         assertThat(read("net = \"10.0.9\"\n" + THREE_NODE_CONFIG.formatted("gateways.br0 = ${net}.1")))
                 .isNotNull();
         assertThat(read(validConfig + "pekko.loglevel = DEBUG\n")).isNotNull();
@@ -280,7 +283,6 @@ class ConfigFileTest {
         assertThat(config.fenceAgents().agents()).containsKey(new ServerName("old-one"));
     }
 
-    /** As Windows and old Macs save them, too. */
     @Test
     void acceptsCommonEncodingsAndLineEndings() throws IOException {
         var text = THREE_NODE_CONFIG.formatted("http.port = 7351");

@@ -15,7 +15,6 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A fence agent in a node's configuration file. */
 class FenceAgentSettingsTest {
     @TempDir
     @SuppressWarnings("NullAway.Init")

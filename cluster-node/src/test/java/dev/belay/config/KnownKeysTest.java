@@ -9,7 +9,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class KnownKeysTest {
-    /** A new setting needs a line there, or nobody could use it. */
+    /** Every new setting must be registered in {@link KnownKeys}, or it is rejected as unknown. */
     @Test
     void knownKeysMatchDefaultsFile() {
         var defaults = ConfigFactory.parseResources("belay-defaults.conf").resolve();

@@ -64,7 +64,7 @@ class NodeSettingsTest {
                 .isEqualTo(Path.of("/srv/node"));
         assertThat(load("belay.node.disks-dir = /srv/disks/").disksDir())
                 .isEqualTo(Path.of("/srv/disks"));
-        // Another disk may be mounted there.
+        // A subdirectory of the data directory is allowed, because it may be a mount point.
         assertThat(load("belay.node.disks-dir = /var/lib/belay/disks").disksDir())
                 .isEqualTo(Path.of("/var/lib/belay/disks"));
     }

@@ -78,7 +78,8 @@ class CheckRunnerTest {
                             quickCheckRan.countDown();
                             return GOOD;
                         });
-        // Time counts only when the quick one had its processor.
+        // The listener blocks the runner until the quick check has run. Otherwise the quick check
+        // could also time out on a busy machine.
         assertThat(
                         new CheckRunner(Duration.ofMillis(50), 2)
                                 .run(

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
-/** The whole command, on the machine that runs the tests. */
+/** Runs {@code belay doctor} against the machine that executes the tests. */
 @Timeout(300)
 class DoctorCommandTest {
     private final StringWriter out = new StringWriter();
@@ -49,7 +49,7 @@ class DoctorCommandTest {
                 .orElseThrow(() -> new AssertionError("no finding for " + subject + " in " + out));
     }
 
-    /** Its own port is held by this test, which is no node. */
+    /** The test occupies the HTTP port, so the port check must fail. */
     @Test
     void reportsFindingsAsJsonAndLeavesNoFiles() throws IOException {
         try (var occupiedSocket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** What is said of a node that runs, by its real endpoint. */
+/** Runs the local node check against a real HTTP endpoint. */
 @Timeout(300)
 class LocalNodeCheckTest {
     private final TestNode node = new TestNode();

@@ -20,7 +20,7 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-/** What is said of what lies between this machine, its VMs and others. */
+/** Tests the MTU, firewall and fencing checks of {@code belay doctor}. */
 class NetworkChecksTest {
     private static final Node BRAVO =
             new Node(new ServerName("bravo"), Role.SERVER, "127.0.0.1", 7355, true, "");
@@ -33,7 +33,8 @@ class NetworkChecksTest {
                     assertThat(finding.remedy()).contains("MTU", "ip link");
                 });
         assertThat(MtuCheck.evaluate(BRAVO, new ProbeResult(true, true, 9000))).isEmpty();
-        // Its machine is off, or a firewall drops such packets whatever their size.
+        // If small packets are lost too, the cause is not the MTU: the peer is down, or a firewall
+        // drops the probes.
         assertThat(MtuCheck.evaluate(BRAVO, new ProbeResult(false, false, 9000))).isEmpty();
     }
 
@@ -43,7 +44,7 @@ class NetworkChecksTest {
             var largestPacketSize = new AtomicInteger();
             Thread.ofVirtual().start(() -> replyToProbes(peer, largestPacketSize));
 
-            // An answer that is late counts as lost.
+            // Retry, because a late reply counts as a lost packet.
             await().atMost(Duration.ofSeconds(60))
                     .until(() ->
                             new MtuCheck(List.of(BRAVO), peer.getLocalPort()).run().isEmpty()
@@ -61,12 +62,12 @@ class NetworkChecksTest {
                 packet.setLength(1);
                 peer.send(packet);
             } catch (IOException _) {
-                // It is closed when the test ends.
+                // The socket is closed when the test ends.
             }
         }
     }
 
-    /** As Docker leaves it, when it runs on a machine with VMs. */
+    /** Evaluates Docker's default rule set with an additional rule. */
     private static List<Finding> evaluateFirewall(String rule) {
         return BridgeFirewallCheck.evaluate(
                 """

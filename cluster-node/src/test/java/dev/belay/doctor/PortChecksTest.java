@@ -22,7 +22,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What is said of this node's ports, and of the others'. */
+/** Tests how {@code belay doctor} checks the ports of the local node and of its peers. */
 class PortChecksTest {
     private static final Ports PORTS = new Ports(7355, 7356, 7357, 7358, 7359, 7350);
     private static final Node BRAVO =
@@ -32,7 +32,7 @@ class PortChecksTest {
                     new RequiredPort("tcp", "10.0.0.11", 7356, "belay.journal.port"),
                     new RequiredPort("udp", "10.0.0.11", 7359, "belay.detour.port"));
 
-    /** Process 7 is a node. */
+    /** Evaluates lines of {@code ss} output, treating process 7 as a Belay node. */
     private static List<Finding> evaluateLocalPorts(boolean isRoot, String... lines) {
         return LocalPortCheck.evaluate(
                 REQUIRED_PORTS,
@@ -98,7 +98,6 @@ class PortChecksTest {
         assertThat(evaluateLocalPorts(true, line)).extracting(Finding::verdict).containsExactly(Verdict.BAD);
     }
 
-    /** In the order of its ports: cluster, lifeline, journal, VMs. */
     @ParameterizedTest
     @CsvSource({
         "OPEN,    OPEN,    OPEN,    OPEN,    GOOD, ports are reachable",
@@ -129,7 +128,7 @@ class PortChecksTest {
         var loopback = InetAddress.getLoopbackAddress();
         try (var open = new ServerSocket(0, 1, loopback);
                 var closed = new Socket()) {
-            // Taken, and nobody listens.
+            // Reserve the port without listening on it.
             closed.bind(new InetSocketAddress(loopback, 0));
             assertThat(ConnectivityCheck.probe("127.0.0.1", open.getLocalPort())).isEqualTo(PortStatus.OPEN);
             assertThat(ConnectivityCheck.probe("127.0.0.1", closed.getLocalPort()))

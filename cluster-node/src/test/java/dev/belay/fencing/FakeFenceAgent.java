@@ -5,11 +5,17 @@ import java.nio.file.Path;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Small programs that are called as fence agents, and write down what they are told. */
+/**
+ * Creates shell scripts that act as fence agents. Each script appends its input to a log file named
+ * {@code told}.
+ */
 final class FakeFenceAgent {
     private FakeFenceAgent() {}
 
-    /** What a standard agent says when it is asked for its metadata; it says "off" of a server. */
+    /**
+     * Returns a script body that advertises the given actions in its metadata, and reports the
+     * power status as off.
+     */
     static String bodySupporting(String... actions) {
         return """
         case $action in
@@ -34,7 +40,7 @@ final class FakeFenceAgent {
                                 .collect(Collectors.joining("\n")));
     }
 
-    /** Makes the program. It knows what it shall do as {@code $action}. */
+    /** Writes the script. The body can read the requested action from {@code $action}. */
     static Path create(Path directory, String name, String body) {
         return TestProgram.write(
                 directory.resolve(name),

@@ -20,7 +20,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Fence agents are looked at before one is needed, and nothing is switched by that. */
+/** Tests the health check of fence agents, which must never change a server's power state. */
 class FenceAgentCheckTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final ServerName ALPHA = new ServerName("alpha");
@@ -71,7 +71,7 @@ class FenceAgentCheckTest {
         assertThat(recordedActions()).containsOnly("action=metadata");
     }
 
-    /** It may take every word that it does not know for "off". */
+    /** A custom program might treat any unknown action as "off". */
     @Test
     void skipsStatusCheckForCustomPrograms() throws Exception {
         assertThat(new FenceAgentCheck().test(agent("custom", "exit 0"), TIMEOUT))
@@ -79,7 +79,7 @@ class FenceAgentCheckTest {
                 .isEqualTo(false);
         assertThat(directory.resolve("told")).doesNotExist();
 
-        // Who has no metadata may not know the other words either.
+        // A program that provides no metadata may not support the other standard actions either.
         assertThat(new FenceAgentCheck().test(agent("fence_custom", "exit 0"), TIMEOUT).wasTested()).isFalse();
         assertThat(recordedActions()).containsExactly("action=metadata");
     }
@@ -117,12 +117,13 @@ class FenceAgentCheckTest {
         var program = program(agent, lock);
         monitor(agent, lock, program).checkAll();
 
-        // Switching that one off would prove nothing.
+        // The server is known to be running, so an agent that reports it as off must control a
+        // different machine.
         assertThat(program.powerOff(BRAVO).get(20, TimeUnit.SECONDS).poweredOff()).isFalse();
         assertThat(recordedActions()).doesNotContain("action=off");
         assertThat(new FenceAgentReport(directory).read().orElseThrow())
                 .hasEntrySatisfying("bravo", error -> assertThat(error).contains("wrong machine"))
-                // A node never switches off its own server.
+                // A node never powers off its own server, so it does not check that server's agent.
                 .doesNotContainKey("alpha");
     }
 

@@ -16,7 +16,10 @@ import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Programs of the fence-agents kind: what they are told, and what counts as off. */
+/**
+ * Tests the input that fence agent programs receive, and which results count as a confirmed
+ * power-off.
+ */
 class FenceAgentProgramTest {
     private static final ServerName ALPHA = new ServerName("alpha");
 
@@ -42,7 +45,10 @@ class FenceAgentProgramTest {
         assertThat(result.detail()).contains("accepted 'off'", "'status'", "status 0");
     }
 
-    /** A shell that cannot read it ends so, whatever it is asked. */
+    /**
+     * A script with a syntax error always exits with code 2. A fence agent uses the same code to
+     * report that the server is off.
+     */
     @Test
     void failsWhenEveryActionExitsWithStatus2() throws Exception {
         var result = powerOffWithScript("echo 'Syntax error' >&2; exit 2", Duration.ofSeconds(60));
@@ -83,7 +89,7 @@ class FenceAgentProgramTest {
         assertThat(result.detail()).contains("fence_san", "no 'reboot'");
     }
 
-    /** What it says decides whether it is believed (safety.md 15), however soon it has ended. */
+    /** The output decides whether the agent is trusted (safety.md 15), so it must never be lost. */
     @RepeatedTest(20)
     void capturesOutputOfAgentThatExitsImmediately() throws Exception {
         var call =
@@ -106,7 +112,10 @@ class FenceAgentProgramTest {
         assertThat(agent.powerOff(ALPHA).get(30, TimeUnit.SECONDS).poweredOff()).isTrue();
     }
 
-    /** Its status reads back the message that its off has left, whoever has read that. */
+    /**
+     * The "off" action of fence_sbd only writes a message to a shared disk, and "status" reads that
+     * message back. Neither proves that the server has stopped.
+     */
     @Test
     void rejectsSbdAgentWithoutRunningIt() throws Exception {
         var agent =

@@ -23,9 +23,9 @@ import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.compressors.zstandard.ZstdCompressorOutputStream;
 
 /**
- * Packs a raw disk of whole MiB as each hypervisor would export its VM.
- *
- * @param directory receives the files
+ * Packages a raw disk as a VM export of another hypervisor, for the import tests.
+ * @param directory the output directory
+ * @param disk the raw disk; its size must be a multiple of 1 MiB
  */
 public record Exports(Path directory, Path disk, String name, String mac, boolean uefi) {
     private static final int MIB = 1 << 20;
@@ -41,14 +41,17 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
         LIBVIRT
     }
 
-    /** For tests in other modules: FORMAT DIRECTORY DISK NAME MAC. Prints the path to import. */
+    /**
+     * Writes an export for tests in other modules, and prints the path to import. The arguments are
+     * FORMAT DIRECTORY DISK NAME MAC.
+     */
     public static void main(String[] args) throws IOException {
         System.out.println(
                 new Exports(Path.of(args[1]), Path.of(args[2]), args[3], args[4], true)
                         .write(Format.valueOf(args[0])));
     }
 
-    /** Returns the path to import. */
+    /** Writes the export and returns the path to import. */
     public Path write(Format format) throws IOException {
         Files.createDirectories(directory);
         return switch (format) {
@@ -128,7 +131,10 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
         return Files.write(directory.resolve("vm.ovf"), descriptions("disk.vmdk.gz").ovf());
     }
 
-    /** The base disk alone is unusable, so the checkpoint has to be applied. */
+    /**
+     * Writes a base disk and a checkpoint. The base disk is partly overwritten with noise, so an
+     * import is correct only if it applies the checkpoint.
+     */
     private Path writeHyperV() throws IOException {
         var outdatedDisk = convert(disk, "older.raw", "raw");
         try (var file = new RandomAccessFile(outdatedDisk.toFile(), "rw")) {
@@ -153,7 +159,10 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
         OutputStream wrap(OutputStream out) throws IOException;
     }
 
-    /** Omits chunks of zeros, and has an empty keep-alive chunk after the first. */
+    /**
+     * Writes an XVA that omits all-zero chunks and has an empty keepalive chunk after the first
+     * chunk.
+     */
     public Path writeXva(Compression compression, String checksumSuffix) throws IOException {
         var xva = Files.createDirectories(directory).resolve("vm.xva");
         try (var tar = new TarArchiveOutputStream(compression.wrap(Files.newOutputStream(xva)));

@@ -8,7 +8,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Descriptions that use most features of their formats, and ways to read them. */
+/**
+ * Provides sample VM configurations of other hypervisors, and helpers that parse them. Each sample
+ * uses most features of its format.
+ */
 final class SampleDescriptions {
     static final long GIB = 1L << 30;
     static final String UUID = "0a1b2c3d-4e5f-6071-8293-a4b5c6d7e8f9";
@@ -261,7 +264,7 @@ final class SampleDescriptions {
         settings.put(keyPrefix + "pathname", path);
     }
 
-    /** Returns an {@code ova.xml} in which these fields of the VM replace the usual ones. */
+    /** Returns an {@code ova.xml} in which the given fields override the VM's defaults. */
     static byte[] xva(Map<String, Object> overrides) {
         var vm = new HashMap<String, Object>();
         vm.put("name_label", "Files");
@@ -330,7 +333,7 @@ final class SampleDescriptions {
         return String.join("\n", vm.warnings());
     }
 
-    /** Returns the cause and the remedy. */
+    /** Runs the action, expects an {@link ImportException}, and returns its message and remedy. */
     static String importError(Runnable action) {
         try {
             action.run();

@@ -9,10 +9,11 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Describes a Linux VM with one CPU, one disk and one NIC in each format.
- *
- * @param mac like {@code 52:54:00:12:34:56}
- * @param diskFile is written as given; its extension is the format, where a description names one
+ * Generates the configuration of a Linux VM in the formats of other hypervisors. The VM has one
+ * CPU, one disk and one NIC.
+ * @param mac a MAC address such as {@code 52:54:00:12:34:56}
+ * @param diskFile the disk's path, which is copied verbatim; its extension determines the declared
+ * disk format
  */
 public record TestVmDescriptions(
         String name,
@@ -22,7 +23,7 @@ public record TestVmDescriptions(
         String diskFile,
         long diskBytes,
         boolean uefi) {
-    /** The directory of the disk's chunks in {@link #xva}. */
+    /** The archive directory that holds the disk's chunks in an XVA export. */
     public static final String XVA_DISK = "Ref:7";
 
     public TestVmDescriptions(
@@ -35,7 +36,10 @@ public record TestVmDescriptions(
         this(name, memoryMiB, mac, network, diskFile, diskBytes, false);
     }
 
-    /** The disk is {@code vmdisk1}. A file that ends with {@code .gz} is declared as gzip. */
+    /**
+     * Returns an OVF descriptor with the disk {@code vmdisk1}. A file that ends with {@code .gz} is
+     * declared as gzip.
+     */
     public byte[] ovf() {
         var format =
                 diskFormat().equals("vmdk")
@@ -101,7 +105,7 @@ public record TestVmDescriptions(
                 .getBytes(UTF_8);
     }
 
-    /** The disk is {@code scsi0:0}. */
+    /** Returns a VMware configuration with the disk {@code scsi0:0}. */
     public byte[] vmx() {
         return """
         .encoding = "UTF-8"
@@ -130,17 +134,23 @@ public record TestVmDescriptions(
                 .getBytes(UTF_8);
     }
 
-    /** The disk is {@code ide0:0}. Hyper-V does not name the system. */
+    /**
+     * Returns a binary Hyper-V configuration with the disk {@code ide0:0}. Hyper-V does not record
+     * the guest OS.
+     */
     public byte[] vmcx() {
         return VmcxWriter.write(hyperVSettings());
     }
 
-    /** The disk is {@code ide0:0}. Hyper-V does not name the system. */
+    /** Returns the same configuration as {@link #vmcx} in the older XML format. */
     public byte[] hyperVXml() {
         return hyperVXml(hyperVSettings());
     }
 
-    /** The disk is {@code virtio0}: a file if its path is absolute, and otherwise a volume. */
+    /**
+     * Returns a Proxmox configuration with the disk {@code virtio0}. An absolute disk path is
+     * declared as a file, and a relative path as a storage volume.
+     */
     public byte[] proxmox() {
         return """
         bios: %s
@@ -162,7 +172,7 @@ public record TestVmDescriptions(
                 .getBytes(UTF_8);
     }
 
-    /** The disk is {@code vda}. */
+    /** Returns a libvirt domain with the disk {@code vda}. */
     public byte[] libvirt() {
         return """
         <domain type="kvm">
@@ -199,7 +209,7 @@ public record TestVmDescriptions(
                 .getBytes(UTF_8);
     }
 
-    /** Returns {@code ova.xml}. The disk is {@code xvda}, in {@link #XVA_DISK}. */
+    /** Returns the {@code ova.xml} of an XVA export with the disk {@code xvda}. */
     public byte[] xva() {
         return ovaXml(
                 List.of(
@@ -234,7 +244,7 @@ public record TestVmDescriptions(
                         xvaObject("VDI", XVA_DISK, Map.of("virtual_size", diskBytes))));
     }
 
-    /** Returns the Hyper-V settings by path, for a test to change. */
+    /** Returns a mutable map of the Hyper-V settings, keyed by path. */
     Map<String, Object> hyperVSettings() {
         var drivePrefix = "_83f8638b-8dca-4152-9eda-2ca8b33039b4_/controller0/drive0/";
         var nicPrefix = "_11111111-2222-3333-4444-555555555555_/";

@@ -12,7 +12,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** No reader replaces a value that it does not know with a default. */
+/**
+ * Verifies that the VM description readers report an unknown value instead of silently using a
+ * default.
+ */
 class UnknownValuesTest {
     @Test
     void rejectsUnknownFirmware() {

@@ -13,7 +13,10 @@ import java.util.List;
 import java.util.UUID;
 import java.util.zip.CRC32C;
 
-/** Writes a differencing VHDX, as Hyper-V does for a checkpoint. No free tool can. */
+/**
+ * Writes a differencing VHDX, as Hyper-V does for a checkpoint. No free tool can create such a
+ * file.
+ */
 @SuppressWarnings("ByteBufferBackingArray") // All buffers here wrap whole arrays.
 public final class VhdxWriter {
     private static final int MIB = 1 << 20;
@@ -22,7 +25,7 @@ public final class VhdxWriter {
 
     private VhdxWriter() {}
 
-    /** Returns the GUID by which a child refers to this file. */
+    /** Returns the GUID that a differencing disk uses to identify this file as its parent. */
     public static UUID dataWriteGuid(Path vhdx) throws IOException {
         try (var in = Files.newInputStream(vhdx)) {
             var header = littleEndian(in.readNBytes(192 << 10));
@@ -39,9 +42,8 @@ public final class VhdxWriter {
     }
 
     /**
-     * Writes what turns one raw disk into another. Both have the same size, in whole MiB below 4
-     * GiB.
-     *
+     * Writes the difference between two raw disks. Both must have the same size, a multiple of 1
+     * MiB below 4 GiB.
      * @param parent the VHDX that has the content of {@code before}
      */
     public static void writeCheckpoint(Path target, Path parent, Path before, Path after)
@@ -78,7 +80,7 @@ public final class VhdxWriter {
         }
     }
 
-    /** Returns the block's entry in the table. */
+    /** Appends the block's data if necessary, and returns its block table entry. */
     private static long writeBlock(
             RandomAccessFile out, int block, byte[] oldData, byte[] newData, BitSet bitmap)
             throws IOException {
@@ -91,7 +93,8 @@ public final class VhdxWriter {
         boolean isFullyPresent = true;
         for (int offset = 0; offset < MIB; offset += SECTOR_BYTES) {
             if (Arrays.equals(oldData, offset, offset + SECTOR_BYTES, newData, offset, offset + SECTOR_BYTES)) {
-                // A reader must ignore the sectors that the bitmap leaves out.
+                // Fill unchanged sectors with garbage. They are not set in the bitmap, so a reader
+                // must ignore them.
                 Arrays.fill(newData, offset, offset + SECTOR_BYTES, (byte) 0x55);
                 isFullyPresent = false;
             } else {

@@ -30,7 +30,10 @@ import org.junit.jupiter.api.Named;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Damages descriptions at random. Set {@code -Dfuzz.rounds} and {@code -Dfuzz.seed} for more. */
+/**
+ * Parses randomly mutated VM descriptions. Set {@code -Dfuzz.rounds} and {@code -Dfuzz.seed} for a
+ * longer or different run.
+ */
 class VmDescriptionFuzzTest {
     private static final int ROUNDS = Integer.getInteger("fuzz.rounds", 400);
     private static final long SEED = Long.getLong("fuzz.seed", 1);
@@ -141,7 +144,7 @@ class VmDescriptionFuzzTest {
     private static byte[] mutateBytes(byte[] original, Random random) {
         var content = original.clone();
         int position = random.nextInt(content.length);
-        // Most of a .vmcx file is padding, so this looks for a byte near its data.
+        // Prefer a position near a nonzero byte, because most of a .vmcx file is zero padding.
         for (int tries = 0; tries < 50 && content[position] == 0; tries++) {
             position = random.nextInt(content.length);
         }
@@ -157,7 +160,7 @@ class VmDescriptionFuzzTest {
         return content;
     }
 
-    /** Changes whole words and lines, so that the result often passes the syntax check. */
+    /** Mutates whole tokens and lines, so that the result often passes the syntax check. */
     private static byte[] mutateText(byte[] content, Random random) {
         var charset = content[0] == (byte) 0xff ? UTF_16LE : UTF_8;
         var text = new StringBuilder(new String(content, charset));

@@ -9,7 +9,10 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Writes a .vmcx file with one key table and without checksums. */
+/**
+ * Writes Hyper-V's binary configuration format (.vmcx). The file has a single key table and no
+ * checksums.
+ */
 @SuppressWarnings("ByteBufferBackingArray") // Every buffer here covers a whole array.
 final class VmcxWriter {
     static final int OBJECT_LIST_OFFSET = 0x2000;
@@ -21,7 +24,7 @@ final class VmcxWriter {
 
     private VmcxWriter() {}
 
-    /** Takes numbers, booleans and text by their paths below {@code configuration}. */
+    /** Encodes numbers, Booleans and strings, keyed by their paths below {@code configuration}. */
     static byte[] write(Map<String, Object> settings) {
         var writer = new VmcxWriter();
         var file = writer.file;

@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What is made of the words of smartctl. */
+/** Tests how the output of smartctl is interpreted. */
 class DriveSensorTest {
     private static final String SCAN_OUTPUT =
             """
@@ -38,10 +38,12 @@ class DriveSensorTest {
              "nvme_smart_health_information_log": {"critical_warning": %2$d, "percentage_used": 3}}
             """;
 
-    /** By the last word of the command. */
+    /** The output of the fake smartctl, keyed by the command's last argument. */
     private final Map<String, String> outputs = new HashMap<>(Map.of("--scan", SCAN_OUTPUT));
 
-    /** A drive with SATA that is asked as one with SCSI says nothing of its health. */
+    /**
+     * Like real smartctl, the fake reports no health data for a SATA drive that is queried as SCSI.
+     */
     private List<Component> poll() {
         return new DriveSensor(command ->
                 command.contains("--device=scsi")
@@ -69,7 +71,10 @@ class DriveSensorTest {
         assertThat(poll().getFirst().reason()).contains("unreadable", "16");
     }
 
-    /** Each bit of its warning makes smartctl say that it has not passed. */
+    /**
+     * smartctl reports a failed health check if any warning bit is set, including the temperature
+     * bit (2).
+     */
     @ParameterizedTest
     @CsvSource({"2, HEALTHY", "1, FAILED", "6, FAILED"})
     void temperatureWarningAloneDoesNotFailNvmeDrive(int warningBits, Health health) {

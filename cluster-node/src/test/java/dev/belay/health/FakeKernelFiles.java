@@ -5,7 +5,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** Files as a kernel shows them, below a folder. */
+/** Creates fake sysfs and procfs files under a root directory. */
 record FakeKernelFiles(Path root) {
     FakeKernelFiles write(String file, String text) {
         try {

@@ -16,7 +16,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What is made of the kernel's files, also of those that are missing or odd. */
+/**
+ * Tests how the sensors interpret sysfs and procfs files, including missing and malformed files.
+ */
 class KernelSensorsTest {
     private static final String OVERLONG_VALUE = "9".repeat(100_000);
 
@@ -97,7 +99,10 @@ class KernelSensorsTest {
             assertThat(poll().health()).isEqualTo(Health.UNKNOWN);
         }
 
-        /** A processor's maximum is where its cooling should be on, and memory's likewise. */
+        /**
+         * For CPU and memory chips, {@code temp1_max} only triggers more cooling, so exceeding it
+         * is not a problem.
+         */
         @ParameterizedTest
         @CsvSource({
             "nvme, 45000, HEALTHY",
@@ -128,7 +133,7 @@ class KernelSensorsTest {
             assertThat(poll().reason()).containsSubsequence("85 °C", "80 °C", "maximum");
         }
 
-        /** As many drives and boards write where they have none. */
+        /** Many drives and mainboards report zero or a huge number when they have no limit. */
         @Test
         void ignoresPlaceholderLimits() {
             files.write(CHIP_DIR + "name", "nvme")

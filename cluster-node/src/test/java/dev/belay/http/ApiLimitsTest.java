@@ -47,7 +47,7 @@ class ApiLimitsTest {
 
     @Test
     void throttlesReadsButNotHealthChecksOrCommands() {
-        // None comes back while the test runs.
+        // With a rate of zero, no permit is refilled during the test.
         try (var node = new TestNode(TestNode.LIMITS.withMaxVmsAndRate(10, new ApiLimits.Rate(0, 2)))) {
             assertThat(node.get("/api/v1/vms").status()).isEqualTo(200);
             assertThat(node.get("/api/v1/vms").status()).isEqualTo(200);
@@ -95,7 +95,7 @@ class ApiLimitsTest {
         assertThat(limiter.tryAcquire()).isTrue();
         assertThat(limiter.tryAcquire()).isFalse();
 
-        // Not more than at once, however long nobody asked.
+        // Permits never exceed the burst size, however long the limiter was idle.
         nowNanos.addAndGet(Duration.ofHours(1).toNanos());
         assertThat(limiter.tryAcquire()).isTrue();
         assertThat(limiter.tryAcquire()).isTrue();

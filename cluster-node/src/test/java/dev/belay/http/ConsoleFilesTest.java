@@ -13,11 +13,10 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** The page for people, as a browser gets it. */
+/** Tests how the static files of the web console are served. */
 class ConsoleFilesTest {
     private static final Path CONSOLE_DIRECTORY = Path.of("src/main/resources/dev/belay/console");
 
-    /** What a file asks the browser to load. */
     private static final Pattern ASSET_REFERENCE =
             Pattern.compile("(?:from '\\./|src=\"console/|href=\"console/)([^'\"]+)");
 
@@ -65,7 +64,7 @@ class ConsoleFilesTest {
         assertThat(get("/console/novnc/package.json").statusCode()).isEqualTo(404);
     }
 
-    /** A browser runs a module only if it is called JavaScript. */
+    /** A browser runs a module only if it has a JavaScript content type. */
     @Test
     void servesTerminalWithStylesheet() throws Exception {
         assertThat(get("/console/xterm/lib/xterm.mjs").headers().firstValue("Content-Type"))

@@ -21,11 +21,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The console in a real browser, Debian's Chromium: what it draws of a cluster of two servers. */
+/** Renders the web console in Debian's Chromium. The fake cluster has two servers. */
 @Tag("console")
 @Timeout(900)
 class ConsolePageTest {
-    /** Without these it looks for its makers' hosts. */
+    /** Several of these flags keep Chromium from contacting Google's servers. */
     private static final List<String> CHROMIUM_FLAGS =
             List.of(
                     "--headless",
@@ -46,15 +46,15 @@ class ConsolePageTest {
     }
 
     /**
-     * The page as it is after a while. Its stream never ends, so the browser does not know by
-     * itself when all is drawn.
+     * Returns the DOM after a fixed delay. The page's event stream never ends, so the browser
+     * cannot detect when loading is complete.
      */
     private String renderDom(String urlFragment, Duration delay) {
         try {
             var args = new ArrayList<>(List.of("chromium"));
             args.addAll(CHROMIUM_FLAGS);
             if (Files.getOwner(Path.of("/proc/self")).getName().equals("root")) {
-                args.add("--no-sandbox"); // It does not start for root otherwise.
+                args.add("--no-sandbox"); // Chromium does not start as root otherwise.
             }
             args.add("--user-data-dir=" + Files.createTempDirectory(directory, "browser"));
             args.add("--timeout=" + delay.toMillis());
@@ -77,13 +77,13 @@ class ConsolePageTest {
         }
     }
 
-    /** Gives a busy machine more time with each look. */
+    /** Doubles the rendering delay with each attempt, to tolerate a busy machine. */
     private void awaitPage(String urlFragment, String... expectedTexts) {
-        var delaySeconds = new long[] {1}; // seconds
+        var delaySeconds = new long[] {1}; 
         await().atMost(Duration.ofSeconds(200))
                 .untilAsserted(() ->
                         assertThat(renderDom(urlFragment, Duration.ofSeconds(delaySeconds[0] *= 2)))
-                                // What lit-html puts between the parts of a text.
+                                // Remove the marker comments that lit-html inserts into text.
                                 .satisfies(dom ->
                                         assertThat(dom.replaceAll("<!--.*?-->", ""))
                                                 .contains(expectedTexts)));

@@ -125,12 +125,15 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
 /**
- * A cluster in a few maps: the real decisions, and servers that do at once what they are told, or
- * nothing.
+ * An in-memory cluster for API tests, with the servers alpha and beta and the witness gamma. It
+ * runs the real state machines and simulates the servers' replies. Tests control its behavior
+ * through the public fields.
  */
 public final class FakeCluster
         implements ClusterReader, EntityRequests, ServerQueries, AccountStore, DrillService, UpgradeService {
-    /** Set this before the API is created. Empty: the node is a witness. */
+    /**
+     * Must be set before the API is created. If empty, the node refuses imports, as a witness does.
+     */
     public Optional<ImportStagingArea> staging = Optional.empty();
 
     public Optional<ImageTransfer> imageTransfer = Optional.empty();
@@ -140,7 +143,7 @@ public final class FakeCluster
     public final LoadHistory loadHistory = new LoadHistory();
     private final TaskRegistry tasks = new TaskRegistry();
 
-    /** Gets the file of each image that is added. */
+    /** Receives the file path of each added image. */
     public volatile Consumer<String> onImageAdded = _ -> {};
 
     public static final ServerName ALPHA = new ServerName("alpha");
@@ -152,25 +155,28 @@ public final class FakeCluster
     private final Map<String, VmState> vms = new TreeMap<>();
     public final FakeFeed feed = new FakeFeed();
     public final List<VmInput.Request> requests = new CopyOnWriteArrayList<>();
+    /** Maps each reachable server to the reasons why it cannot run a VM. */
     public volatile Map<ServerName, List<String>> eligibilityProblems =
             Map.of(ALPHA, List.of(), BETA, List.of());
 
-    /** What each server finds in the files of disks; otherwise what their names tell. */
+    /**
+     * The disk formats that each server detects. By default, formats are derived from file names.
+     */
     public volatile Map<ServerName, Map<String, String>> detectedFormats = Map.of();
 
-    /** The VM that is refused whatever is asked for. */
+    /** All requests for the VM with this name are rejected. */
     public volatile String rejectedVm = "";
 
     public volatile List<String> eligibilityWarnings = List.of();
     volatile Optional<RuntimeException> vmRequestFailure = Optional.empty();
     public volatile boolean isUnresponsive;
 
-    /** So many requests are carried out, and their answers lost. */
+    /** The number of upcoming VM requests that are executed but get no reply. */
     public final AtomicInteger repliesToDrop = new AtomicInteger();
 
     public volatile int version = ClusterVersion.FIRST;
 
-    /** Whether features of later versions are refused. */
+    /** Simulates a rolling update, during which features of a later cluster version are refused. */
     public volatile boolean isUpdating;
 
     public volatile boolean betaRunsOldRelease;
@@ -186,7 +192,6 @@ public final class FakeCluster
     public volatile ProgressEstimates progressEstimates = ProgressEstimates.NONE;
     public volatile Map<VmName, TransferProgress> vmTransfers = Map.of();
 
-    /** What every guest wrote. */
     public volatile Optional<String> consoleOutput = Optional.empty();
 
     public volatile Optional<Duration> clockLag = Optional.empty();
@@ -213,7 +218,7 @@ public final class FakeCluster
     public final BackupHistory backupHistory = new BackupHistory();
     private final Singletons singletons = new Singletons();
 
-    /** Alpha is the first node of a cluster that was founded without a list. */
+    /** Initializes dynamic membership, with alpha as the first member. */
     public void initMembership() {
         var founder = new MemberList.Member(ALPHA, false, "10.0.0.11", "alpha");
         singletons.apply(new MembershipEvent.ClusterFounded(START, founder));
@@ -257,7 +262,7 @@ public final class FakeCluster
         return stalePlans.isPresent() ? (S) stalePlans.get() : singletons.state(singleton);
     }
 
-    /** Who made the requests to VMs. */
+    /** The audit entries of VM and image requests. */
     public final List<RequestAudited> auditEntries = new CopyOnWriteArrayList<>();
 
     @Override
@@ -281,7 +286,7 @@ public final class FakeCluster
 
     public volatile boolean accountsLoaded = true;
 
-    /** While this is present, the node knows these accounts instead of the stored ones. */
+    /** If present, {@link #accounts()} returns this value instead of the stored accounts. */
     public volatile Optional<Accounts> accountsOverride = Optional.empty();
 
     @Override
@@ -289,17 +294,22 @@ public final class FakeCluster
         return accountsLoaded;
     }
 
-    /** When somebody speaks of drills. */
     public volatile Instant drillRequestTime = START;
 
-    /** What others do before the removal of an image is stored. */
+    /** Simulates a concurrent change just before an image removal is committed. */
     public volatile Runnable beforeImageRemoval = () -> {};
 
-    /** What each server lacks of the images; both answer, and beta has none. */
+    /**
+     * For each responding server, maps image references to their problem. An empty string means
+     * that the image is complete.
+     */
     public volatile Map<ServerName, Map<String, String>> imageStatusByServer =
             Map.of(ALPHA, Map.of(), BETA, Map.of());
 
-    /** Makes one at once, whatever the file is. A name with "iso" is that of a medium. */
+    /**
+     * Adds an image without reading the file. Rejects ".txt" files, and treats a name that contains
+     * "iso" as an ISO.
+     */
     private CompletionStage<Reply<Source<ProgressLine, ?>>> addImage(
             String name, String file, RequestAudited audit) {
         onImageAdded.accept(file);
@@ -334,12 +344,11 @@ public final class FakeCluster
                 : CompletableFuture.completedFuture(outcome);
     }
 
-    /** Lost so often that it is in quarantine. */
     public void quarantineAlpha() {
         alpha = ((ServerState.Live) alpha).with(new FailureHistory(3, List.of(1L, 2L, 3L), true));
     }
 
-    /** Its uplink has no carrier, and nobody sees its memory. */
+    /** Marks alpha's uplink as failed and the health of its memory as unknown. */
     public void failAlphaUplink() {
         alpha =
                 ServerEventApplier.apply(
@@ -359,24 +368,30 @@ public final class FakeCluster
                                                 "no EDAC"))));
     }
 
-    /** No VM that runs on alpha could go on there from then on. */
+    /** Prevents live migration from alpha to beta. */
     public void downgradeBetaQemu() {
         betaQemu = new QemuInfo("11.1.2", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
     }
 
-    /** No VM has any memory there. */
     public void clearAlphaReservations() {
         var live = (ServerState.Live) alpha;
         alpha = new ServerState.Live(live.server(), Map.of(), live.failures(), live.fencingSuspension());
     }
 
-    /** So many looks at the servers show what was before the next request; then VMs follow it. */
+    /**
+     * Simulates a lagging node: the next {@code count} calls of {@link #nodes()} return alpha's
+     * state as it is now. After the last of them, each VM gets a tick so that it reacts to any
+     * changes.
+     */
     public synchronized void serveStaleReads(int count) {
         staleReadsLeft = count;
         staleAlpha = Optional.of(alpha);
     }
 
-    /** Lets time pass, decides and stores; what servers are told is carried out when they obey. */
+    /**
+     * Advances the clock, passes the input to the VM's state machine, and applies the events.
+     * Actions run if {@link #executesActions} is set.
+     */
     public synchronized Reply<VmState> tell(VmName vm, VmInput input) {
         now = now.plusMillis(100);
         var decision = VmStateMachine.decide(state(vm), new VmDecisionContext(now, "gamma", view()), input);
@@ -441,7 +456,6 @@ public final class FakeCluster
         }
     }
 
-    /** A whole failover away from server alpha. */
     public void failOverFromAlpha(VmName vm) {
         var incarnation = new Incarnation(1);
         var evidence = new Evidence(START, "beta", "no heartbeat from alpha");
@@ -453,10 +467,9 @@ public final class FakeCluster
         return vms.getOrDefault(vm.value(), VmEventHandler.INITIAL_STATE);
     }
 
-    /** What every guest sends and shows; empty: none can be reached. */
+    /** The content of every guest's console and screen, or empty if no guest is reachable. */
     public volatile Optional<String> guestOutput = Optional.empty();
 
-    /** What people typed. */
     public final List<String> guestInput = new CopyOnWriteArrayList<>();
 
     private CompletionStage<Reply<GuestStreams>> open(GuestEndpoint endpoint) {
@@ -478,16 +491,15 @@ public final class FakeCluster
                         .orElseGet(() -> Reply.conflict("It has no " + endpoint.displayName())));
     }
 
-    /** On alpha; beta does not answer. */
+    /** The disk files on alpha. Beta does not respond to disk listings. */
     public final List<DiskFile> diskFiles = new CopyOnWriteArrayList<>();
 
-    /** What becomes of a test. */
     public volatile List<DeliveryResult> testAlertResults = List.of();
 
     private volatile String alphaStatus = "up";
     private volatile Optional<Drill> drill = Optional.empty();
 
-    /** Alpha is missed at once, and back when somebody has looked twice. */
+    /** Fences alpha immediately. Alpha is up again on the second call of {@link #lastDrill}. */
     @Override
     public synchronized CompletionStage<Reply<Drill>> beginDrill(
             ServerName server, boolean allowPowerOff) {
@@ -520,10 +532,11 @@ public final class FakeCluster
         return drill;
     }
 
-    /** Where the last backup went. */
     public volatile Optional<BackupParameters> lastBackup = Optional.empty();
 
-    /** While this is present the node has read no further, whatever the journal stores. */
+    /**
+     * If present, reads return this value instead of the stored backup plans, as on a lagging node.
+     */
     public volatile Optional<BackupPlans> backupPlansOverride = Optional.empty();
 
     public CompletionStage<Reply<Source<ProgressLine, ?>>> backUp(
@@ -602,7 +615,7 @@ public final class FakeCluster
                 });
     }
 
-    /** The one that answers has its data. */
+    /** Refuses to readmit a reachable node, because that node still has its data. */
     private CompletionStage<Reply<NodeInfo>> readmit(ServerName name) {
         var node = node(name);
         return CompletableFuture.completedFuture(
@@ -780,7 +793,6 @@ public final class FakeCluster
         return readiness;
     }
 
-    /** A journal in a list. */
     public static final class FakeFeed implements JournalFeed {
         private final List<Entry> entries = new ArrayList<>();
         public final List<Runnable> listeners = new CopyOnWriteArrayList<>();
@@ -852,7 +864,7 @@ public final class FakeCluster
                 node -> node.equals(ALPHA) ? Optional.of("alpha may run VMs") : Optional.empty());
     }
 
-    /** The real handlers of all features, in front of this cluster. */
+    /** Returns the real routes of all features, backed by this cluster. */
     public Route api(ApiLimits limits, Endpoint endpoint) {
         var api = context(limits, endpoint);
         var localMetrics =
@@ -889,7 +901,10 @@ public final class FakeCluster
         return List.copyOf(eligibilityProblems.keySet());
     }
 
-    /** Only alpha answers questions about disks. The answer is returned, so it needs no address. */
+    /**
+     * Answers the query without an actor, so the query is built with a null reply address.
+     * Unsupported queries time out.
+     */
     @Override
     @SuppressWarnings({"unchecked", "NullAway"})
     public <A> CompletionStage<A> ask(ServerName server, Query<A> query, Duration timeout) {

@@ -84,7 +84,7 @@ class HttpApiTest {
                 .forEach(expectedFields::add);
         assertThat(fieldNames(body))
                 .containsExactlyInAnyOrderElementsOf(expectedFields)
-                // What was released stays.
+                // These fields exist in earlier releases, so clients may depend on them.
                 .contains(
                         "name",
                         "level",
@@ -456,7 +456,6 @@ class HttpApiTest {
                 ". alpha, beta: This server has no bridge 'br7'. Nothing was changed.");
     }
 
-    /** Whatever the servers say: it is the level that it cannot have. */
     @Test
     void rejectsUnsupportedLevelBeforeQueryingServers() {
         var reasons = List.of("The disk is SHARED.");
@@ -498,7 +497,7 @@ class HttpApiTest {
         assertThat(node.cluster.requests).isEmpty();
     }
 
-    /** 128 of the 1024 MiB are another VM's. */
+    /** Another VM has reserved 128 of the 1024 MiB. */
     @Test
     void vmWaitsWhenMemoryIsTemporarilyUnavailable() {
         var response = create(specWithMemory(1024));
@@ -530,7 +529,7 @@ class HttpApiTest {
                 "placement.only. beta: This server has only 512 MiB");
     }
 
-    /** Gamma is a witness, and runs none. */
+    /** Gamma is a witness, so it cannot run VMs. */
     @ParameterizedTest
     @CsvSource({"only, delta", "prefer, delta", "avoid, delta", "only, gamma"})
     void rejectsUnknownServerInPlacement(String field, String name) {
@@ -547,7 +546,6 @@ class HttpApiTest {
         assertThat(node.cluster.requests).isEmpty();
     }
 
-    /** Of which no other server has a copy. */
     private static String specWithEphemeralDisk(String name) {
         return TestNode.spec(name)
                 .replace(
@@ -614,7 +612,10 @@ class HttpApiTest {
         assertThat(node.cluster.requests).containsExactly(new VmInput.Delete(true));
     }
 
-    /** What others have decided since is not known to a node that is cut off. */
+    /**
+     * A partitioned node's state may be stale, so the node cannot use it to check whether the
+     * request took effect.
+     */
     @Test
     void partitionedNodeReportsUnknownOutcomeAfterLostReply() {
         node.createVm("web");

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What is wrong below the specification's fields: the body, its type, its size, the protocol. */
+/** Tests requests with an invalid body, media type, size or HTTP syntax. */
 class MalformedRequestTest {
     private static final TestNode node = new TestNode();
 
@@ -151,7 +151,7 @@ class MalformedRequestTest {
                 socket.getOutputStream().flush();
                 return new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             } catch (SocketException e) {
-                // Closed while we still wrote.
+                // The server closed the connection during the write.
                 return "";
             }
         }

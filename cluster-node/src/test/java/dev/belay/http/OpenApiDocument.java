@@ -19,8 +19,8 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The API's description, taken at its word: an answer has a path, a status and a type that are
- * there, every field that is required, and none that is not named.
+ * Validates responses strictly against the OpenAPI document. The path, status and content type must
+ * be documented, and the body must have all required fields and no undocumented fields.
  */
 final class OpenApiDocument {
     static final OpenApiDocument INSTANCE = new OpenApiDocument();
@@ -42,8 +42,8 @@ final class OpenApiDocument {
     }
 
     /**
-     * Says in today's JSON Schema what OpenAPI 3.0 says in its own: {@code nullable} widens the
-     * type beside it and nothing else.
+     * Converts an OpenAPI 3.0 schema in place: {@code nullable} becomes a union with the null type,
+     * and additional properties are forbidden.
      */
     private static void toStrictJsonSchema(JsonNode schema) {
         if (schema instanceof ObjectNode object) {
@@ -69,7 +69,7 @@ final class OpenApiDocument {
         var content =
                 operation(method, path)
                         .map(operation -> responseSpec(operation, response.statusCode()))
-                        // No path of the API, or no method of that path: a problem says so.
+                        // An unknown path or method must produce the standard error response.
                         .orElseGet(() -> resolve("#/components/responses/Failure"))
                         .path("content");
 
@@ -82,7 +82,7 @@ final class OpenApiDocument {
         }
     }
 
-    /** References in it lead to the components. */
+    /** Compiles the schema together with the components that it may reference. */
     private Schema validatorFor(JsonNode schema) {
         return validators.computeIfAbsent(
                 schema,

@@ -64,7 +64,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** The OpenAPI document says what the code does. */
+/** Checks that the OpenAPI document matches the code. */
 class OpenApiTest {
     private static final Pattern DOCUMENTED_OPERATION =
             Pattern.compile("`(GET|POST|PUT|PATCH|DELETE) (/[a-z{}./-]*)`");
@@ -86,7 +86,10 @@ class OpenApiTest {
         node.close();
     }
 
-    /** Without quotes, a text in braces ends at its first comma, and the rest is a field. */
+    /**
+     * In a YAML flow mapping, an unquoted string ends at its first comma, and the remainder becomes
+     * a field without a value.
+     */
     @Test
     void noDescriptionIsTruncatedAtComma() {
         assertThat(fieldsWithoutValue(document)).isEmpty();
@@ -127,7 +130,10 @@ class OpenApiTest {
                 .containsExactlyInAnyOrderElementsOf(documented);
     }
 
-    /** Asked for so that it is refused where it would change something or never end. */
+    /**
+     * Each request has an invalid query parameter, so that it neither changes state nor starts a
+     * stream.
+     */
     @Test
     void everyOperationIsRouted() {
         for (var operation : operations()) {
@@ -195,7 +201,8 @@ class OpenApiTest {
         var fields =
                 Arrays.stream(type.getRecordComponents()).map(WireNames::of).toList();
 
-        // The specification stores the slots of its devices.
+        // The API shows a slot for each device, but slots are stored in VmSpec rather than in the
+        // device's record.
         assertThat(propertyNames(name))
                 .filteredOn(field -> !field.equals("slot"))
                 .containsExactlyElementsOf(fields);
@@ -207,7 +214,6 @@ class OpenApiTest {
                                 .toList());
     }
 
-    /** Exactly what may be absent there is null. */
     @ParameterizedTest
     @MethodSource("recordsBySchemaName")
     void onlyOptionalComponentsAreNullable(String name, Class<? extends Record> type) {
@@ -220,7 +226,6 @@ class OpenApiTest {
         }
     }
 
-    /** The fields of its specification stand beside its own. */
     @Test
     void vmSchemaHasStatusAndSpecFields() {
         var spec = SpecFields.of(VmSpec.of(new VmName("web"), 64));
@@ -234,7 +239,7 @@ class OpenApiTest {
         var fieldNames = new TreeSet<>(statusComponents.stream().map(WireNames::of).toList());
         fieldNames.addAll(SpecFields.names());
         assertThat(textValues(schema("VM").path("required"))).containsExactlyInAnyOrderElementsOf(fieldNames);
-        // Present only when they are set.
+        // These fields are present only when they are set.
         fieldNames.addAll(
                 List.of(
                         "secureBoot2023 vapic cpu uuid rng tpm generationId timeZone description tags after adopted cpuFlags bootOrder"
@@ -245,7 +250,7 @@ class OpenApiTest {
                     .as(WireNames.of(component))
                     .isEqualTo(component.getType() == java.util.Optional.class);
         }
-        // A VM that does not exist has no specification, and only its lists are empty.
+        // A deleted VM has no specification, so its lists are empty and its other fields are null.
         spec.remove("name");
         for (var field : spec.properties()) {
             assertThat(isNullable(property("VM", field.getKey())))
@@ -254,7 +259,7 @@ class OpenApiTest {
         }
     }
 
-    /** What is described elsewhere says so there. */
+    /** Follows a {@code $ref}, because the referenced schema declares its own nullability. */
     private boolean isNullable(JsonNode property) {
         var reference = property.at("/allOf/0/$ref").asText();
         return (reference.isEmpty() ? property : document.at(reference.substring(1)))

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.http.TestNode.Response;
 import java.util.List;
 
-/** What every error must have, whatever it is about. */
+/** Asserts that a response is a complete {@code application/problem+json} error. */
 public final class ProblemAssert {
     private ProblemAssert() {}
 

@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** A node does not start unless its handlers are exactly the operations of the OpenAPI document. */
+/**
+ * Verifies that every OpenAPI operation must have exactly one handler, and every handler an
+ * operation.
+ */
 class RouteTableTest {
     private static Resource resourceFor(String operationId) {
         return routes -> routes.on(operationId, _ -> Responses.text(""));

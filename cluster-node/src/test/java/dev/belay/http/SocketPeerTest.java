@@ -13,7 +13,7 @@ import java.util.OptionalInt;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Who is at the other end, by the kernel's own tables and by some that it might show. */
+/** Tests how the owner of a client socket is looked up in /proc. Some tests use a fake /proc. */
 class SocketPeerTest {
     private static final Path PROC = Path.of("/proc/self");
     private static final InetSocketAddress CLIENT = new InetSocketAddress("127.0.0.1", 50_000);
@@ -57,7 +57,10 @@ class SocketPeerTest {
         assertThat(peer(tcpEntry("0100007F:C350", "0100007F:1CB6", "04", 0, 77)).isRoot()).isFalse();
     }
 
-    /** Two connections from one port, to different addresses of this machine. */
+    /**
+     * The entry belongs to root and has the client's source port, but its destination is 127.0.0.2
+     * instead of 127.0.0.1.
+     */
     @Test
     void ignoresOtherConnectionFromSamePort() throws IOException {
         assertThat(peer(tcpEntry("0100007F:C350", "0200007F:1CB6", "01", 0, 77)).isRoot()).isFalse();

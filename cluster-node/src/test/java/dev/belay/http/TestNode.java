@@ -21,7 +21,10 @@ import javax.net.ssl.SSLContext;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/** The real endpoint on a free port of the loopback, in front of a fake cluster. */
+/**
+ * Runs the real HTTP API on a free loopback port, backed by a fake cluster. {@link #send} validates
+ * every response against the OpenAPI document.
+ */
 public final class TestNode implements AutoCloseable {
     private static final ObjectMapper MAPPER = new ObjectMapper();
     static final ApiLimits LIMITS =
@@ -52,7 +55,7 @@ public final class TestNode implements AutoCloseable {
         this(new Endpoint("127.0.0.1", 0, authenticator, tls), limits);
     }
 
-    /** One that people on other machines reach, with a certificate of its own. */
+    /** Starts the endpoint for remote clients, with a self-signed certificate. */
     public TestNode(SelfSignedCertificate certificate) {
         this(
                 new Endpoint("127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty())
@@ -62,9 +65,7 @@ public final class TestNode implements AutoCloseable {
                 LIMITS);
     }
 
-    /**
-     * @param setup changes the fake cluster before the API is created
-     */
+    /** Applies {@code setup} to the fake cluster before the API is created. */
     public TestNode(Consumer<FakeCluster> setup) {
         this(
                 new Endpoint("127.0.0.1", 0, new SharedTokenAuth(Optional.empty()), Optional.empty()),
@@ -84,7 +85,7 @@ public final class TestNode implements AutoCloseable {
                         .join();
     }
 
-    /** Lets somebody in, and tells the word with which they choose a password. */
+    /** Adds a user with the viewer role, and returns the invitation code for the first login. */
     public String invite(String name) {
         var invitation = Secrets.newInvitationCode();
         var request =
@@ -136,7 +137,7 @@ public final class TestNode implements AutoCloseable {
         }
     }
 
-    /** A specification that is right, for a VM of this name. */
+    /** Returns a valid VM specification. */
     public static String spec(String name) {
         return """
         {"name": "%s", "memoryMiB": 128, "kernel": "/boot/vmlinuz", "initrd": "/boot/initrd",

@@ -28,7 +28,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Who is answered, wherever a request comes from: none of these is sent. */
+/**
+ * Tests token authentication for local and remote clients. Remote addresses are simulated by
+ * calling the routes directly.
+ */
 class TokenAuthenticationTest {
     private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "token-auth");
     private static final String TOKEN = "0123456789abcdef/+==";
@@ -140,7 +143,9 @@ class TokenAuthenticationTest {
         assertThat(cluster.vms()).hasSize(1);
     }
 
-    /** Its event stream cannot send the token, so a page gets a cookie for it. */
+    /**
+     * A browser's event stream cannot send an Authorization header, so the console uses a cookie.
+     */
     @Test
     void exchangesTokenForSessionCookie() throws Exception {
         var loginRequest = HttpRequest.POST("/api/v1/session");
@@ -157,7 +162,7 @@ class TokenAuthenticationTest {
         assertThat(send(requestWithCookie(cookie + "0"), REMOTE_ADDRESS, "").status().intValue()).isEqualTo(401);
     }
 
-    /** Browsers add a cookie by themselves, unlike a token. */
+    /** Unlike a token, a cookie is sent by the browser automatically. */
     @Test
     void cookieDoesNotAuthorizeCrossSiteRequest() throws Exception {
         var setCookie =
@@ -177,7 +182,7 @@ class TokenAuthenticationTest {
         return HttpRequest.GET("/api/v1/vms").addHeader(RawHeader.create("Cookie", cookie));
     }
 
-    /** For load balancers: they need the status, and nobody needs to learn names from it. */
+    /** Load balancers check health without a token, so the response must not reveal node names. */
     @Test
     void unauthenticatedHealthCheckReturnsOnlyStatus() throws Exception {
         var readinessRequest = HttpRequest.GET("/api/v1/health/ready");
@@ -188,7 +193,7 @@ class TokenAuthenticationTest {
         assertThat(body(send(readinessRequest, REMOTE_ADDRESS, "Bearer " + TOKEN)).has("node")).isTrue();
     }
 
-    /** That the server tells the gate where a request comes from. */
+    /** Verifies that the HTTP server passes the client address to the authentication check. */
     @Test
     void realLoopbackRequestNeedsNoToken() {
         try (var node = new TestNode(authenticator, Optional.empty())) {

@@ -19,6 +19,10 @@ class InstalledVersionsTest {
     @TempDir Path home;
     private InstalledVersions versions = new InstalledVersions(Path.of(""));
 
+    /**
+     * Creates three versions. A version's {@code speaks} file holds the highest cluster version
+     * that it supports.
+     */
     @BeforeEach
     void install() throws IOException {
         versions = new InstalledVersions(home);
@@ -59,7 +63,7 @@ class InstalledVersionsTest {
                 .containsExactlyInAnyOrder("0.2.1", "qemu-new");
     }
 
-    /** A VM stays in the QEMU that it has started with. */
+    /** A running VM keeps using the QEMU build that started it. */
     @Test
     void keepsQemuThatIsInUse() throws IOException {
         var qemuProcess =
@@ -75,7 +79,10 @@ class InstalledVersionsTest {
         assertThat(runCleanup(2)).containsExactly("qemu-old");
     }
 
-    /** Its link is made a moment after its folder. */
+    /**
+     * The installer creates a version's directory before the link to it, so a new version briefly
+     * looks unused.
+     */
     @Test
     void keepsVersionThatIsBeingInstalled() throws IOException {
         runCleanup(1);
@@ -89,7 +96,7 @@ class InstalledVersionsTest {
         assertThat(home.resolve("run/0.3.0")).exists();
     }
 
-    /** What several looks delete. */
+    /** Runs several cleanup passes, and returns the names of the deleted directories. */
     private List<String> runCleanup(int clusterVersion) throws IOException {
         var deleted = new ArrayList<String>();
         for (int pass = 0; pass < 4; pass++) {

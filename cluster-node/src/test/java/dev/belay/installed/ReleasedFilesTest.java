@@ -37,8 +37,9 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A node may go back to the last release while its VMs run. Then that release's own classes, which
- * are at work here, have to understand the settings and the files about those VMs.
+ * A node may be rolled back to the last release while its VMs run. That release must therefore be
+ * able to read the settings and VM state files of this build. These tests verify that with the
+ * release's own classes.
  */
 @Tag("update")
 class ReleasedFilesTest {
@@ -92,7 +93,7 @@ class ReleasedFilesTest {
         assertThat(UnsupportedSettings.find(configuration, directory)).containsExactly("belay.alerts.command");
     }
 
-    /** The last release would pass over a new component, and fail at a new constant. */
+    /** The last release would ignore a new record component, and fail on a new enum constant. */
     @ParameterizedTest
     @MethodSource("runtimeFileTypes")
     void vmStateFilesHaveSameMembersAsInLastRelease(Class<?> type, String releasedName)

@@ -15,8 +15,8 @@ class BindCheckTest {
 
     @Test
     void suggestsSsCommandWhenPortIsInUse() throws IOException {
-        // Nobody else takes the port as soon as it is free: others here use 127.0.0.1, and the
-        // kernel gives whoever wants any port only higher ones.
+        // The port must stay free after the socket is closed. Use an address that no other test
+        // uses, and a port below the ephemeral range.
         var address = "127.31.7.5";
         int port = ThreadLocalRandom.current().nextInt(15_000, 32_000);
         try (var _ = new ServerSocket(port, 1, InetAddress.ofLiteral(address))) {
@@ -28,7 +28,7 @@ class BindCheckTest {
                 .doesNotThrowAnyException();
     }
 
-    /** Of a block that is for documentation. */
+    /** The address is from a range reserved for documentation. */
     @Test
     void rejectsAddressThatIsNotLocal() {
         assertThatThrownBy(() -> BindCheck.requireBindable("192.0.2.77", 7350, PORT_SETTING))

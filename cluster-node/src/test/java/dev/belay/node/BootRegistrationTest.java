@@ -9,6 +9,10 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class BootRegistrationTest {
+    /**
+     * A new Pekko cluster generation forms at seconds 100, 110 and 200, and this node joins none of
+     * them.
+     */
     @Test
     void registersAgainOncePerGenerationAfterJoinTimeout() {
         var registration = new BootRegistration(1, Duration.ofSeconds(24));

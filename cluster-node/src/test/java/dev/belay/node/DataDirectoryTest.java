@@ -27,7 +27,11 @@ class DataDirectoryTest {
                 .hasMessageContaining("belongs to node 'bravo'");
     }
 
-    /** The first two releases know of no versions, and refuse the folder of another node. */
+    /**
+     * The first two Belay releases do not check the cluster version, but they refuse a directory
+     * whose stored node name differs from theirs. A suffix on that name therefore keeps them from
+     * starting.
+     */
     @Test
     void acceptsOwnDirectoryWithVersionSuffixInNodeName() throws IOException {
         DataDirectory.recordRequiredVersion(dir, "alpha", 2, "0.3");

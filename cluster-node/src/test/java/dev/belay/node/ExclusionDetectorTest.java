@@ -8,6 +8,10 @@ import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+/**
+ * A node is excluded if it reaches the Raft quorum while most voters belong to a different Pekko
+ * cluster.
+ */
 class ExclusionDetectorTest {
     private static final Duration AFTER_TIMEOUT = ExclusionDetector.JOIN_TIMEOUT.plusSeconds(1);
 
@@ -33,8 +37,8 @@ class ExclusionDetectorTest {
     }
 
     /**
-     * A node joined through another one just as that was taken out: it goes on to hear the third,
-     * which has never heard of it.
+     * This node joined through a member that was being removed, so the join never reached the
+     * remaining voter. That voter replies to heartbeats but ignores this node's gossip.
      */
     @Test
     void doesNotCountReachableVoterThatIgnoresGossip() {
@@ -43,7 +47,10 @@ class ExclusionDetectorTest {
         assertThat(detector.isExcluded(members, 3, true, AFTER_TIMEOUT)).isTrue();
     }
 
-    /** The one that took it in has ended, and its next process is a member of the other cluster. */
+    /**
+     * The unreachable voter accepted this node's join, then restarted and joined a different Pekko
+     * cluster.
+     */
     @Test
     void doesNotCountUnreachableVoterWhenAnotherIgnoresGossip() {
         var members = List.of(HEALTHY_VOTER, new VotingMember(true, false), new VotingMember(false, false));
@@ -58,7 +65,7 @@ class ExclusionDetectorTest {
         assertThat(detector.isExcluded(members, 3, true, AFTER_TIMEOUT)).isFalse();
     }
 
-    /** What becomes of one that is off is decided elsewhere. */
+    /** A voter that is merely down is left to the split brain resolver. */
     @Test
     void countsUnreachableVoterWhenNoVoterIgnoresGossip() {
         var members = List.of(HEALTHY_VOTER, new VotingMember(false, false));
@@ -66,7 +73,10 @@ class ExclusionDetectorTest {
         assertThat(detector.isExcluded(members, 3, true, AFTER_TIMEOUT)).isFalse();
     }
 
-    /** Whoever is alone because the others are off has nobody to join. */
+    /**
+     * Without a quorum the other voters may be down, in which case there is no other cluster to
+     * join.
+     */
     @Test
     void lossOfQuorumRestartsTimeout() {
         assertThat(isExcluded(1, true, Duration.ZERO)).isFalse();

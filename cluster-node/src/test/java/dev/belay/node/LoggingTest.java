@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
 class LoggingTest {
     private static final String MESSAGE = "logged while output is blocked";
 
-    /** As when the disk with the log stands still. */
+    /** Simulates a hung log disk. */
     @Test
     void loggingDoesNotBlockWhenOutputIsStalled() {
         var unblocked = new CountDownLatch(1);
@@ -48,7 +48,10 @@ class LoggingTest {
         assertThat(new SeedNodeLogFilter().decide(otherEvent)).isEqualTo(FilterReply.NEUTRAL);
     }
 
-    /** More than is kept, and warnings: anything less is left out before the queue is full. */
+    /**
+     * Overflows the appender's queue. This method logs at WARN, because the appender drops lower
+     * levels before its queue is full.
+     */
     private static void floodLog() {
         for (int i = 0; i < 5000; i++) {
             LoggerFactory.getLogger(LoggingTest.class).warn("{} {}", MESSAGE, i);

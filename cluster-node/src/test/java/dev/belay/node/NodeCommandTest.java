@@ -11,7 +11,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** How a node ends that cannot start. */
+/** Tests the exit code and error output of a node that cannot start. */
 class NodeCommandTest {
     @TempDir private Path directory;
 
@@ -51,7 +51,7 @@ class NodeCommandTest {
                 .contains("line 6:", "use 10.0.0.11 without");
     }
 
-    /** Its disk may be mounted a moment later. */
+    /** The file may be on a disk that is not mounted yet, so a later start may succeed. */
     @Test
     void exitsWithRetryableCodeWhenReferencedFileIsMissing() throws IOException {
         var result =

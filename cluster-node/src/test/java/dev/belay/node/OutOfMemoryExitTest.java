@@ -14,7 +14,10 @@ import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A process with a node's flags, one of whose threads finds no memory. */
+/**
+ * Starts a JVM with the flags from the {@code belay} launcher script, and verifies that it exits
+ * when any thread runs out of memory.
+ */
 class OutOfMemoryExitTest {
     private static final Pattern LAUNCHER_JVM_FLAGS = Pattern.compile("(?s)\n(?:every|node)_java=\\((.*?)\\)");
     private static final int MIB = 1 << 20;
@@ -54,7 +57,7 @@ class OutOfMemoryExitTest {
                 "surefire.test.class.path", System.getProperty("java.class.path"));
     }
 
-    /** What it takes, it keeps; its main thread knows nothing of that, and goes on. */
+    /** Leaks memory on a background thread while the main thread sleeps. */
     static final class LeakingProgram {
         private LeakingProgram() {}
 

@@ -20,7 +20,6 @@ import org.apache.pekko.serialization.SerializationExtension;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What nodes store and say to each other finds its serializer in a node's configuration. */
 class SerializationTest {
     @TempDir private Path directory;
 

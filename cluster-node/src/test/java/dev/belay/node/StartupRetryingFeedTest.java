@@ -13,7 +13,6 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 class StartupRetryingFeedTest {
-    /** Answers as often as it was told how; a failure each time. */
     private static final class ScriptedFeed implements JournalFeed {
         private final Queue<CompletionStage<List<Entry>>> responses = new ArrayDeque<>();
 

@@ -57,7 +57,7 @@ class VmEntityActivatorTest {
             await().atMost(Duration.ofSeconds(60)).until(() -> activeEntities.contains(LOW_PRIORITY_VM));
             assertThat(activations).containsExactly(HIGH_PRIORITY_VM, LOW_PRIORITY_VM);
 
-            // Its node has ended.
+            // Simulate the loss of the node that hosted the entity.
             activeEntities.remove(HIGH_PRIORITY_VM);
             await().atMost(Duration.ofSeconds(60)).until(() -> activations.size() == 3);
             assertThat(activations).endsWith(HIGH_PRIORITY_VM);

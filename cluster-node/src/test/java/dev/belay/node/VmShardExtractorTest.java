@@ -48,13 +48,16 @@ class VmShardExtractorTest {
         assertThat(shardCount(node("witness", Role.WITNESS, true))).isEqualTo(10);
     }
 
-    /** Its server must not decide about a VM, so each goes its own way (safety.md 25). */
+    /**
+     * Without a witness, entities run on servers. Each entity needs its own shard, so that it can
+     * be kept off the server that runs its VM (safety.md 25).
+     */
     @Test
     void usesOneShardPerVmWhenClusterHasNoWitness() {
         assertThat(shardCount(node("gamma", Role.SERVER, true))).isEqualTo(VM_COUNT);
     }
 
-    /** A witness may come, and a VM must not get another group by that. */
+    /** A VM's shard must not change when a witness joins later. */
     @Test
     void usesOneShardPerVmWhenMembershipIsDynamic() {
         assertThat(shardCount(node("witness", Role.WITNESS, true), true)).isEqualTo(VM_COUNT);

@@ -12,14 +12,15 @@ class HostPauseDetectorTest {
 
     @ParameterizedTest
     @CsvSource({
-        // Two looks as ever: within a second, and over its end.
+        // Normal polls: within the same second, and across a second boundary.
         "0, 50, false",
         "1, 50, false",
-        // This process had no processor for a while, but the machine ran on.
+        // Both clocks advance in the first row, so the process was only delayed. In the next two,
+        // the machine was paused.
         "8, 7500, false",
         "3, 50, true",
         "12, 50, true",
-        // The clock was set back.
+        // The hardware clock jumped backward.
         "-3600, 50, false",
     })
     void detectsPauseWhenOnlyHardwareClockAdvances(long hardwareSeconds, long monotonicMillis, boolean wasPaused) {

@@ -16,7 +16,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.stream.Stream;
 
-/** A real QEMU that runs its firmware and nothing else, and whoever talks to it. */
+/** Starts a real QEMU without a guest OS, and connects to its QMP control socket. */
 public final class BareQemu implements AutoCloseable {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(60);
     private static final RunRight RUN_RIGHT =
@@ -26,9 +26,6 @@ public final class BareQemu implements AutoCloseable {
     private final Process process;
     private final QmpClient client;
 
-    /**
-     * @param socketDir for its socket
-     */
     public BareQemu(Path socketDir, String... arguments) throws IOException {
         var socket = socketDir.resolve("qmp");
         process =
@@ -74,12 +71,12 @@ public final class BareQemu implements AutoCloseable {
     private static final class NoOpListener implements QmpListener {
         @Override
         public void onEvent(String name, JsonNode data) {
-            // Nobody asks.
+            // The tests do not use events.
         }
 
         @Override
         public void onClose(String reason) {
-            // It is killed at the end.
+            // Expected, because QEMU is killed after the test.
         }
     }
 }

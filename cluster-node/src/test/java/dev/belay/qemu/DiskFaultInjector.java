@@ -4,19 +4,22 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.qemu.pair.PairQmp;
 import dev.belay.qemu.qmp.QmpClient;
 
-/** Makes a disk fail, for whoever uses it through its storage daemon. */
+/**
+ * Injects I/O errors into a VM's disk by inserting a {@code blkdebug} block node in the QEMU
+ * storage daemon that serves the disk.
+ */
 final class DiskFaultInjector {
     private static final int EIO = 5;
     private static final int SECTOR_BYTES = 512;
 
     private DiskFaultInjector() {}
 
-    /** From here on all of it. */
+    /** Makes all further requests of this type fail. */
     static void failAll(PairQmp storageQmp, int diskIndex, String ioType) {
         inject(storageQmp, diskIndex, rule(ioType));
     }
 
-    /** From here on this sector alone cannot be read. */
+    /** Makes all further reads of one sector fail. */
     static void failSectorReads(PairQmp storageQmp, int diskIndex, long sector) {
         inject(storageQmp, diskIndex, rule("read").put("sector", sector));
     }
@@ -43,7 +46,10 @@ final class DiskFaultInjector {
         storageQmp.run("blockdev-reopen", reopenArgs);
     }
 
-    /** Has a guest's QEMU read it, as for the guest; what came of that it prints. */
+    /**
+     * Makes QEMU read a sector as the guest would. A read error is printed by QEMU and is not
+     * reported to the caller.
+     */
     static void read(PairQmp guestQmp, int diskIndex, long sector) {
         var command = "qemu-io vd%d \"read %d %d\"";
         guestQmp.run(

@@ -14,7 +14,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What people hear of a file that a node cannot read. */
 class FileAccessProblemTest {
     @TempDir private Path directory;
 
@@ -41,7 +40,7 @@ class FileAccessProblemTest {
         assertThat(problem(link)).contains("symlink to /srv/none");
     }
 
-    /** Whoever opened a pipe would wait for ever; a disk is as good as a file. */
+    /** Opening a pipe would block forever. Block devices are the only special files allowed. */
     @Test
     void rejectsSpecialFilesWithoutOpeningThem() {
         var pipe = directory.resolve("pipe");
@@ -52,7 +51,10 @@ class FileAccessProblemTest {
         assertThat(problem(Path.of("/dev/null"))).contains("special file");
     }
 
-    /** A shell passes such a name for what a command writes. Here it is a file of the node. */
+    /**
+     * Shells pass such paths for process substitution. In the node process, they would refer to a
+     * different file.
+     */
     @Test
     void rejectsPerProcessPaths() {
         assertThat(problem(Path.of("/dev/fd/0"))).contains("per-process path");

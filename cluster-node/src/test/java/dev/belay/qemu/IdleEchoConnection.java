@@ -7,7 +7,10 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 
-/** One TCP connection that is silent until it is to say something, and counts with the guest. */
+/**
+ * A TCP connection to the test guest that stays idle between explicit requests. The guest numbers
+ * its replies, which lets this class detect lost or repeated requests.
+ */
 final class IdleEchoConnection implements AutoCloseable {
     private final Socket socket;
     private final BufferedReader replies;
@@ -28,17 +31,16 @@ final class IdleEchoConnection implements AutoCloseable {
         return new IdleEchoConnection(socket, timeoutMillis);
     }
 
-    /** The other side's. */
     int remotePort() {
         return socket.getPort();
     }
 
-    /** Whether it is one on which the guest counts: not its port 9. */
+    /** Returns false for port 9, on which the guest reports its boot ID instead of echoing. */
     boolean hasNumberedReplies() {
         return socket.getPort() != 9;
     }
 
-    /** What the guest answers. */
+    /** Sends a line and returns the reply. */
     String request(String line) throws IOException {
         socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
         return readLine();
@@ -52,7 +54,7 @@ final class IdleEchoConnection implements AutoCloseable {
         return reply;
     }
 
-    /** Fails unless the guest echoes the next line, and has counted every one before. */
+    /** Sends a line, and throws unless the guest echoes it with the expected sequence number. */
     void verifyEcho() throws IOException {
         linesSent++;
         var reply = request("line " + linesSent);

@@ -34,7 +34,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The body of {@link KvmTest}. It is a program of its own, so that it can run on an emulated host.
+ * Implements the scenarios of {@link KvmTest} as a standalone program, so that they can run inside
+ * an emulated host. The integer passed along with a server is an epoch, which identifies one
+ * instance of the VM.
  */
 final class KvmScenarios {
     static final String RESULT_PREFIX = "RESULT ";
@@ -64,7 +66,10 @@ final class KvmScenarios {
         this.lab = lab;
     }
 
-    /** Reads one scenario's name per line, and ends its output with a line of the result. */
+    /**
+     * Reads one scenario name per line, runs the scenario, and prints a result line after its
+     * output.
+     */
     public static void main(String[] args) throws IOException {
         var stdin = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         System.out.println(RESULT_PREFIX + "ready");
@@ -108,7 +113,7 @@ final class KvmScenarios {
         switch (scenario) {
             case SERVER_CHECKS -> testServerChecks();
             case MIRROR -> withGuest(spec.atLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR, this::testMirror);
-            // With the hardware of a VM from an earlier release.
+            // This scenario uses the virtual hardware of a VM from an earlier release.
             case MIGRATION ->
                     withGuest(lab.spec().atLevel(ProtectionLevel.RESTART), PairPurpose.MIGRATION, this::testMigration);
             case WATCHDOG -> withGuest(spec, PairPurpose.LOCKSTEP, () -> testWatchdog(1));
@@ -144,7 +149,10 @@ final class KvmScenarios {
         }
     }
 
-    /** One connection counts in the guest's memory and one on its disk, so any lost state shows. */
+    /**
+     * Runs the steps while two clients increment counters, one in the guest's memory and one on its
+     * disk. The counters reveal any lost state.
+     */
     private void withGuest(VmSpec spec, PairPurpose purpose, Steps steps) throws Exception {
         lab.useSpec(spec, purpose);
         lab.start(lab.a, 1);
@@ -177,7 +185,8 @@ final class KvmScenarios {
         var settings = lab.a.settings;
         assertThat(KvmCheck.of(settings.qemuBinary()).orElseThrow().findFailure()).isEmpty();
 
-        // No CPU has all features of both models, and one of them is from the other vendor.
+        // One model is from Intel and the other from AMD, so the host lacks some features of at
+        // least one.
         var cpus =
                 Stream.of("Skylake-Server", "EPYC")
                         .map(model ->
@@ -242,7 +251,8 @@ final class KvmScenarios {
                                         .put("path", "/machine/peripheral/e0/virtio-backend"));
         assertThat(nicStatus.path("vhost-started").asBoolean()).isTrue();
 
-        // The packet filter sees vhost's output: with the rules of level system, it drops IPv6.
+        // At protection level SYSTEM, the packet filter drops IPv6. Use that to check that vhost
+        // does not bypass the filter.
         await().atMost(TIMEOUT).until(() -> lab.isReachableOverIpv6(Duration.ofSeconds(1)));
         lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(3), ProtectionLevel.SYSTEM);
         await().atMost(TIMEOUT).until(() -> !lab.isReachableOverIpv6(Duration.ofSeconds(1)));
@@ -250,7 +260,10 @@ final class KvmScenarios {
         testWatchdog(3);
     }
 
-    /** The client is only on the VLAN. The VM also has a new VM's CPU and devices, and a TPM. */
+    /**
+     * Tests a VM whose client is reachable only on a VLAN. The scenario also covers a TPM, and the
+     * default CPU model and devices of new VMs.
+     */
     private void testVlan(VmSpec baseSpec) throws Exception {
         var nic = baseSpec.nics().getFirst().withVlan(VlanNetwork.VLAN);
         var spec =
@@ -272,7 +285,8 @@ final class KvmScenarios {
                     () -> {
                         network.failUplink();
                         awaitReplies();
-                        // Full-size frames must fit the tunnel with their tag.
+                        // Traffic now goes through a tunnel, which must carry full-size frames
+                        // including their VLAN tag.
                         var command = "head -c 20000 /dev/zero | tr '\\0' x; echo";
                         assertThat(lab.a.request(1, 10, command, TIMEOUT)).hasSize(20_000);
                         assertThat(lab.a.request(1, 7, "x".repeat(9000), TIMEOUT)).hasSize(9002);
@@ -307,7 +321,7 @@ final class KvmScenarios {
         lab.a.resumeRenewing();
         awaitReplies();
 
-        // Without a node to clean up, only the kernel can end it.
+        // Close the hypervisor first, to prove that the kernel kills QEMU when the watchdog dies.
         lab.a.hypervisor().close();
         qemu.parent().orElseThrow().destroyForcibly();
         await().atMost(TIMEOUT).until(() -> !qemu.isAlive());
@@ -320,7 +334,8 @@ final class KvmScenarios {
     }
 
     /**
-     * A connection that hangs some time after a failover, or at the return to lockstep, fails this.
+     * Fails over and back. The test keeps running in between, to detect connections that hang only
+     * after a delay.
      */
     private void testTakeoverAndFailback() throws Exception {
         establishLockstep(lab.a, 1, lab.b, 2);

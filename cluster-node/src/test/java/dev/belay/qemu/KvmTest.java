@@ -16,7 +16,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Real guests on KVM: on this machine's if that works, otherwise on an emulated host's. */
+/**
+ * Runs real guests under KVM. If KVM does not work on this machine, the tests run inside an
+ * emulated host that provides it.
+ */
 @Tag("kvm")
 @Timeout(value = 40, unit = TimeUnit.MINUTES)
 class KvmTest {
@@ -37,7 +40,7 @@ class KvmTest {
                         KvmScenarios.class.getName());
         builder.environment().put("CLASSPATH", System.getProperty("java.class.path"));
         scenarioProcess = builder.redirectErrorStream(true).start();
-        // A timeout cannot interrupt a read from a pipe.
+        // Kill the host if it hangs, because JUnit's timeout cannot interrupt a read from a pipe.
         CompletableFuture.delayedExecutor(90, TimeUnit.MINUTES).execute(scenarioProcess::destroyForcibly);
         assertThat(readResult()).isEqualTo("ready");
     }
@@ -53,7 +56,10 @@ class KvmTest {
         run(scenario);
     }
 
-    /** This needs the host's kernel as much as its KVM: not every test machine has VLANs. */
+    /**
+     * This test is in this class because it needs kernel support for VLANs. The emulated host has
+     * that support, but some test machines do not.
+     */
     @Test
     void vlanSurvivesUplinkFailoverMigrationAndTakeover() throws IOException {
         run(KvmScenarios.Scenario.VLAN);

@@ -28,7 +28,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What may go wrong while one server gets an image. Here qemu-img is a script. */
+/**
+ * Tests failures while a disk image is imported from a file or received from another server. A
+ * shell script replaces qemu-img.
+ */
 @Timeout(300)
 class LocalImageStoreTest {
     private static final int IMAGE_BYTES = 40 * 2048;
@@ -44,7 +47,9 @@ class LocalImageStoreTest {
 
     private final List<ClusterImage> registeredImages = new ArrayList<>();
 
-    /** Guests fill the disk as soon as a file has begun to grow. */
+    /**
+     * Becomes true after the first check of free space, to simulate guests that fill up the disk.
+     */
     private final AtomicBoolean isDiskFull = new AtomicBoolean();
 
     @BeforeEach
@@ -88,7 +93,10 @@ class LocalImageStoreTest {
                 imageStore.add("debian", file.toString(), admission).toCompletableFuture().join());
     }
 
-    /** The last thing that a line tells. When that has come, all files are as they stay. */
+    /**
+     * Returns the last progress message. The import has finished changing files when this method
+     * returns.
+     */
     private static String readLastLine(GuestChannel channel) throws IOException {
         try (channel) {
             var last = "";
@@ -174,7 +182,10 @@ class LocalImageStoreTest {
         assertNothingIsLeft();
     }
 
-    /** Nothing is copied before somebody listens, so the file is cut off in time. */
+    /**
+     * The truncation always precedes the copy, because copying starts only at the first read from
+     * the channel.
+     */
     @Test
     void isoTruncatedDuringImportIsRejected() throws IOException {
         var file = writeIso();
@@ -188,7 +199,7 @@ class LocalImageStoreTest {
         assertNothingIsLeft();
     }
 
-    /** Whoever asked was told that it failed, as looking at the file took too long. */
+    /** Simulates a client whose request timed out while the file was being inspected. */
     @Test
     void importAbortsWhenClientNeverReads() throws IOException, InterruptedException {
         var imageStore = storeWithUnlimitedSpace();
@@ -199,7 +210,10 @@ class LocalImageStoreTest {
         assertNothingIsLeft();
     }
 
-    /** The new journal knows none of them, and servers delete what no journal knows. */
+    /**
+     * When a server joins a different cluster, its images are not registered there. They would be
+     * deleted unless they are moved aside.
+     */
     @Test
     void imagesOfPreviousClusterAreSetAside() throws IOException {
         var directory = Files.createDirectories(settings.disksDir().resolve("images"));

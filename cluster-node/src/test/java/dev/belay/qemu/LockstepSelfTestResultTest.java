@@ -21,7 +21,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What becomes of a proof of lockstep, without a QEMU. */
+/**
+ * Tests how {@link LockstepSelfTest} caches its result. The self-test checks that a server's QEMU
+ * can run a replicated (lockstep) VM. These tests replace that trial run with a fake.
+ */
 class LockstepSelfTestResultTest {
     @TempDir
     @SuppressWarnings("NullAway.Init")
@@ -30,7 +33,6 @@ class LockstepSelfTestResultTest {
     private final AtomicInteger runCount = new AtomicInteger();
     private final AtomicInteger closeCount = new AtomicInteger();
 
-    /** It works, and does not go away. */
     private final class TrialWithFailingCleanup implements LockstepSelfTest.Trial {
         @Override
         public void run(Duration timeout) {

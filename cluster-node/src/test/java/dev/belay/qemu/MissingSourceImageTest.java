@@ -15,7 +15,10 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** An image that is gone keeps a VM only from where its disk is not. */
+/**
+ * Tests a VM whose disk was created from an image that no longer exists. The VM must still be able
+ * to start on servers that already have a copy of the disk.
+ */
 class MissingSourceImageTest {
     @TempDir private Path directory;
 

@@ -6,12 +6,14 @@ import dev.belay.qemu.host.TestSettings;
 import java.nio.file.Path;
 import java.util.Optional;
 
-/** Settings for tests in which nothing is started: all programs and folders are in one folder. */
+/** Settings for tests that start no QEMU. All program and data paths point into one directory. */
 public final class NoQemuSettings {
     private NoQemuSettings() {}
 
     /**
-     * @param selfTestDir empty: every QEMU is trusted
+     * Creates the settings.
+     * @param selfTestDir the directory for the results of the QEMU self-test, or empty to skip that
+     * test
      */
     public static QemuSettings create(Path dir, Optional<Path> selfTestDir) {
         return TestSettings.in(dir)

@@ -29,7 +29,14 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentLinkedQueue;
 
-/** Two servers for tests, their guests in one bridge. */
+/**
+ * A test fixture for a VM that is replicated between two servers, {@code a} and {@code b}. Their
+ * guests share one bridge.
+ *
+ * <p>A replica is the VM's process on one server. Methods identify it by its epoch, a number that
+ * increases with each new replica. A sync copies the primary replica's state to a new secondary
+ * replica.
+ */
 final class PairLab implements AutoCloseable {
     static final String VM = "web";
     private static final int GUEST_NUMBER = 1;
@@ -37,12 +44,11 @@ final class PairLab implements AutoCloseable {
     final QemuLab a;
     final QemuLab b;
 
-    /** What the last raise told, in order. */
+    /** The progress reports of the latest sync, in order. */
     final ConcurrentLinkedQueue<String> progress = new ConcurrentLinkedQueue<>();
 
     private VmSpec spec;
 
-    /** What a second server gets the VM for. */
     private PairPurpose purpose = PairPurpose.LOCKSTEP;
 
     PairLab() throws IOException {
@@ -60,7 +66,9 @@ final class PairLab implements AutoCloseable {
         spec = atSystemLevel(a.spec(VM, GUEST_NUMBER, List.of(disk("root"))));
     }
 
-    /** One processor, one disk that is mirrored, one card, unless {@link #useSpec} was said. */
+    /**
+     * Returns the VM's specification, which by default has one CPU, one mirrored disk and one NIC.
+     */
     VmSpec spec() {
         return spec;
     }
@@ -78,7 +86,7 @@ final class PairLab implements AutoCloseable {
         return new DiskSpec(name, DiskKind.MIRRORED, Optional.empty(), "raw", 32);
     }
 
-    /** The same, with one more word on its kernel's command line. */
+    /** Returns the VM's boot settings with an additional kernel argument. */
     static Optional<KernelBoot> bootWithArgument(VmSpec spec, String argument) {
         return spec.boot()
                 .map(boot ->
@@ -86,7 +94,10 @@ final class PairLab implements AutoCloseable {
                                 boot.kernel(), boot.initrd(), boot.commandLine() + " " + argument));
     }
 
-    /** Its connections outlive several takeovers. */
+    /**
+     * Returns the specification at protection level SYSTEM (lockstep). SYN cookies are forced on,
+     * so that the guest's connections survive repeated failovers.
+     */
     static VmSpec atSystemLevel(VmSpec spec) {
         return spec.withBoot(bootWithArgument(spec, "sysctl.net.ipv4.tcp_syncookies=2"))
                 .withLevel(ProtectionLevel.SYSTEM);
@@ -104,7 +115,7 @@ final class PairLab implements AutoCloseable {
         return isReachable(guestAddress(), timeout);
     }
 
-    /** The link-local address of its first NIC. */
+    /** Returns the link-local address of the guest's first NIC. */
     String guestIpv6() {
         return "fe80::5054:ff:fe78:%d%%%s".formatted(10 + GUEST_NUMBER, a.bridge);
     }
@@ -129,7 +140,7 @@ final class PairLab implements AutoCloseable {
         a.awaitEcho(GUEST_NUMBER);
     }
 
-    /** Prepares a second and raises. */
+    /** Prepares a secondary, syncs it and waits for the result. */
     List<Timing> sync(QemuLab primary, int primaryEpoch, QemuLab secondary, int secondaryEpoch) {
         return QemuLab.awaitResult(startSync(primary, primaryEpoch, secondary, secondaryEpoch));
     }
@@ -152,7 +163,7 @@ final class PairLab implements AutoCloseable {
                         (SyncStage stage, Integer percent) -> progress.add(stage + " " + percent));
     }
 
-    /** The VM gets a shell, and this as its second disk, /dev/vdb. */
+    /** Gives the VM a shell and a second disk, /dev/vdb. */
     void useDataDisk(DiskSpec dataDisk, PairPurpose newPurpose) {
         useSpec(
                 spec.withBoot(bootWithArgument(spec, "belay.shell=10"))
@@ -173,7 +184,10 @@ final class PairLab implements AutoCloseable {
                 .isEqualTo("ok");
     }
 
-    /** Eight writers each cycle through their own part of /dev/vdb, and never flush. */
+    /**
+     * Starts eight writers in the guest. Each repeatedly overwrites its own region of /dev/vdb
+     * without flushing.
+     */
     void startWriters(int blocksPerWriter) throws IOException {
         runInGuest(
                 "for n in 0 1 2 3 4 5 6 7; do while dd if=/dev/urandom of=/dev/vdb bs=4k oflag=direct conv=notrunc seek=$((n * %1$d)) count=%1$d; do :; done 2>/dev/null & done"
@@ -192,7 +206,10 @@ final class PairLab implements AutoCloseable {
         return server.settings.disksDir().resolve("legs").resolve(VM).resolve(name);
     }
 
-    /** Raises, confirms that to the second server, and returns how the disks were synced. */
+    /**
+     * Syncs the secondary, waits until its server confirms the sync, and returns a description of
+     * the disk sync method.
+     */
     String establishPair(QemuLab from, int primaryEpoch, QemuLab to, int secondaryEpoch) {
         var syncMethod = sync(from, primaryEpoch, to, secondaryEpoch).getFirst().step();
         QemuLab.awaitResult(to.hypervisor().pairs().awaitLockstep(runRight(secondaryEpoch), runRight(primaryEpoch)));
@@ -206,7 +223,7 @@ final class PairLab implements AutoCloseable {
                         .stop(runRight(epoch).vm(), runRight(epoch).epoch(), StopMode.KILL));
     }
 
-    /** How many lines the guest's disk holds. */
+    /** Returns how many lines the guest has stored on its disk. */
     long recordCount() throws IOException {
         return Long.parseLong(a.request(GUEST_NUMBER, 8, "?", Duration.ofSeconds(30)).split(" ", 2)[0]);
     }
@@ -229,9 +246,7 @@ final class PairLab implements AutoCloseable {
         Tool.run(Duration.ofSeconds(30), List.of("kill", "-" + signalName, Long.toString(process.pid())));
     }
 
-    /**
-     * Nobody finds the guests' bridge, and nothing passes it, until what this returns is closed.
-     */
+    /** Makes the guests' bridge unavailable until the returned handle is closed. */
     Closeable hideBridge() {
         var hiddenName = a.bridge + "x";
         rename(a.bridge, hiddenName);
@@ -250,7 +265,6 @@ final class PairLab implements AutoCloseable {
         return new PairQmp(runRight(epoch), () -> server.hypervisor().qmp(runRight(epoch)));
     }
 
-    /** Of the storage daemon. */
     PairQmp storageQmp(QemuLab server, int epoch) {
         return new PairQmp(runRight(epoch), () -> server.hypervisor().storageQmp(runRight(epoch)));
     }

@@ -30,8 +30,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What becomes of a raise that a node found in the middle, with a QEMU that does not answer: to end
- * the raise fails, and leaves it as it was.
+ * Tests when an interrupted sync is rolled back after a node restart. A sync copies a running VM to
+ * a second server. These tests run no QEMU, so a "not responding" error shows that a rollback was
+ * attempted.
  */
 class PairSyncManagerTest {
     private static final VmName WEB = new VmName("web");
@@ -54,7 +55,7 @@ class PairSyncManagerTest {
         syncManager = new PairSyncManager(settings, packetFilter, pairs, _ -> 0);
         var files = ReplicaFiles.of(settings.runDir(), WEB, PRIMARY_RUN_RIGHT.epoch());
         Files.createDirectories(files.dir());
-        // Never continued, so that nobody watches it.
+        // The replica stays in the starting phase, so it is not monitored.
         var manifest = Manifest.starting(PRIMARY_RUN_RIGHT, spec(), List.of(), List.of());
         replica = new Replica(manifest, files, new ReplicaCleaner(packetFilter, diskCopies, settings.runDir()), _ -> {});
     }
@@ -66,7 +67,6 @@ class PairSyncManagerTest {
         assertThatThrownBy(() -> syncManager.rollBackIfCurrent(interruptedSync)).hasMessageContaining("not responding");
     }
 
-    /** What was found is over, and the replica is on its way into lockstep with another one. */
     @Test
     void skipsRollbackWhenNewerSyncHasStarted() throws IOException {
         var interruptedSync = simulateSyncInProgress(8);

@@ -18,7 +18,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs QEMU's block layer with and without belay-seek.so. */
+/**
+ * Runs QEMU's block layer with and without {@code belay-seek.so}, a preloaded library that hides
+ * small holes in sparse files and works around ZFS limitations.
+ */
 @Tag("disks")
 class PreloadedLibraryTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
@@ -76,7 +79,10 @@ class PreloadedLibraryTest {
         assertThat(holeLengths(preloadedLibraries, image)).containsExactly(IMAGE_BYTES / 2L);
     }
 
-    /** The first half has a hole of so many blocks after each block, and the second is empty. */
+    /**
+     * Creates an image whose first half alternates between a data block and a hole of the supplied
+     * size. The second half is empty.
+     */
     private Path createSparseImage(String name, IntSupplier holeBlocks) throws IOException {
         var data = new byte[BLOCK_BYTES];
         new Random(2).nextBytes(data);

@@ -37,8 +37,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Two servers with two builds of QEMU in folders, as Belay's packages leave them. Guests without a
- * system run in them.
+ * Tests which QEMU build is chosen when a VM starts, gains a secondary instance, or migrates. Both
+ * servers have an old and a new build, in the directory layout of Belay's packages. The guests have
+ * no operating system.
  */
 @Tag("update")
 @Timeout(120)
@@ -64,7 +65,8 @@ class QemuBuildSelectionTest {
         var realSettings = QemuLab.settings(dir.resolve("a"), "alpha", "BELAY_QEMU");
         var version = new QemuInstallation(realSettings).version();
         oldBuild = version + "-old";
-        // The source takes the target's version from this name.
+        // The appended digit makes this look like a newer version, because a server parses its
+        // peer's QEMU version from the build name.
         newBuild = version + "9-new";
         for (var serverDir : List.of("a", "b")) {
             installBuild(realSettings, serverDir, oldBuild, 1);

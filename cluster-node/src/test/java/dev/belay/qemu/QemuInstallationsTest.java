@@ -23,7 +23,9 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Scripts play the builds of QEMU. */
+/**
+ * Tests how a server chooses among its installed QEMU builds. Shell scripts serve as fake builds.
+ */
 class QemuInstallationsTest {
     private static final RunRight REMOTE_PRIMARY =
             new RunRight(

@@ -39,7 +39,11 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
-/** A server for tests: folders, a bridge of its own, a lease that is renewed, a client. */
+/**
+ * A test fixture that represents one server with a real QEMU. The fixture has its own directories
+ * and bridge, and acts as a network client of its guests. It automatically renews the server's
+ * lease, without which a watchdog process would pause or kill QEMU.
+ */
 public final class QemuLab implements AutoCloseable {
     static final Incarnation INCARNATION = new Incarnation(1);
 
@@ -48,7 +52,7 @@ public final class QemuLab implements AutoCloseable {
 
     private static final Duration RENEWAL_INTERVAL = Duration.ofMillis(500);
 
-    /** More labs than any test has at once. */
+    /** An upper bound on the number of fixtures that exist at the same time. */
     private static final int MAX_NETWORKS = 9;
 
     private static final BitSet NETWORKS_IN_USE = new BitSet(MAX_NETWORKS);
@@ -66,7 +70,8 @@ public final class QemuLab implements AutoCloseable {
     private volatile boolean renewing = true;
 
     /**
-     * @param serverNumber tells the servers of one test apart
+     * Creates a server.
+     * @param serverNumber distinguishes the servers of one test
      */
     QemuLab(int serverNumber) throws IOException {
         this(serverNumber, PairSettings.DEFAULT);
@@ -76,7 +81,9 @@ public final class QemuLab implements AutoCloseable {
         this(serverNumber, pairSettings, LEASE);
     }
 
-    /** For who waits until its lease is over. */
+    /**
+     * Creates a server with a custom lease duration, for tests that wait for the lease to expire.
+     */
     QemuLab(Duration lease) throws IOException {
         this(0, PairSettings.DEFAULT, lease);
     }
@@ -88,9 +95,9 @@ public final class QemuLab implements AutoCloseable {
         bridge = "qt" + ProcessHandle.current().pid() + "n" + networkNumber;
         subnet = "10.213." + ((ProcessHandle.current().pid() % 28) * MAX_NETWORKS + networkNumber);
         settings = settings(dir, "lab" + serverNumber, "BELAY_QEMU", pairSettings);
-        // Else it has that of a guest's tap, and another one when that leaves: the guests would go
-        // on
-        // answering to the old one until they ask again.
+        // Without a fixed MAC address, the bridge would use a tap's address and change it when that
+        // tap is removed. Guests would keep replying to the old address until their next ARP
+        // request.
         ip("link", "add", bridge, "address", "02:00:00:78:00:0" + networkNumber, "type", "bridge");
         ip("addr", "add", subnet + ".1/24", "dev", bridge);
         ip("addr", "add", secondSubnetAddress(1) + "/24", "dev", bridge);
@@ -99,7 +106,7 @@ public final class QemuLab implements AutoCloseable {
         renewals.scheduleAtFixedRate(this::renew, 0, RENEWAL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    /** Its bridge and addresses are no other lab's. */
+    /** Reserves a network number, which makes this fixture's bridge name and addresses unique. */
     private static int allocateNetwork() {
         synchronized (NETWORKS_IN_USE) {
             int freeNumber = NETWORKS_IN_USE.nextClearBit(0);
@@ -135,8 +142,9 @@ public final class QemuLab implements AutoCloseable {
     }
 
     /**
-     * A watchdog whose QEMU rejects deprecated QMP commands. QEMU itself is not wrapped, because a
-     * confined script could not run a program from another directory.
+     * Returns a wrapper script for the watchdog, which launches QEMU. The script adds an option
+     * that makes QEMU reject deprecated QMP commands. A wrapper around QEMU itself would not work,
+     * because it would run in the sandbox and be unable to execute the real binary.
      */
     private static Path strictWatchdog(Path dir, Path watchdog) {
         Tool.run(
@@ -170,7 +178,9 @@ public final class QemuLab implements AutoCloseable {
         return instance;
     }
 
-    /** As after the death of the node's JVM: a new object that knows the disk only. */
+    /**
+     * Simulates a node restart by replacing the hypervisor object. Only the state on disk is kept.
+     */
     QemuHypervisor reopen() {
         hypervisor.close();
         hypervisor = createHypervisor();
@@ -199,7 +209,7 @@ public final class QemuLab implements AutoCloseable {
         return new RunRight(new VmName(vm), new Epoch(epoch), new ServerName("alpha"), INCARNATION);
     }
 
-    /** Of the client, on the bridge. */
+    /** Returns the test client's address on the bridge. */
     String hostAddress() {
         return subnet + ".1";
     }
@@ -208,7 +218,10 @@ public final class QemuLab implements AutoCloseable {
         return subnet + "." + (10 + guestNumber);
     }
 
-    /** On a network of its own, for guests with a second card; the client is 1 there. */
+    /**
+     * Returns an address in the subnet that each guest's second NIC uses. The test client has host
+     * number 1.
+     */
     String secondSubnetAddress(int hostNumber) {
         return subnet.replace("10.213.", "10.214.") + "." + hostNumber;
     }
@@ -236,7 +249,7 @@ public final class QemuLab implements AutoCloseable {
                                         Optional.of(guestAddress(guestNumber)))));
     }
 
-    /** What the guest answers to one line; fails when it does not within the limit. */
+    /** Sends one line to the guest and returns its reply. */
     String request(int guestNumber, int port, String line, Duration timeout) throws IOException {
         return request(guestAddress(guestNumber), port, line, timeout);
     }
@@ -259,11 +272,11 @@ public final class QemuLab implements AutoCloseable {
     }
 
     String bootId(int guestNumber) throws IOException {
-        // Uptime and a count follow.
+        // The rest of the reply is the uptime and a counter.
         return request(guestNumber, 9, "", Duration.ofSeconds(60)).split(" ", 2)[0];
     }
 
-    /** Until the guest answers. */
+    /** Waits until the guest's echo service replies. */
     String awaitEcho(int guestNumber) throws InterruptedException {
         for (var deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(300); ; Thread.sleep(50)) {
             try {
@@ -309,7 +322,7 @@ public final class QemuLab implements AutoCloseable {
         }
     }
 
-    /** Copies the logs of the QEMUs to where {@code ./belay test} keeps them after a failure. */
+    /** Copies QEMU's logs to the log directory of {@code ./belay test}. */
     private void saveLogs() {
         var logs = System.getenv("BELAY_LAB_LOGS");
         if (logs != null) {

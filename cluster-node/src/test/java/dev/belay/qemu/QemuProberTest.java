@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A script plays QEMU. */
+/** Tests {@link QemuProber} with a shell script as a fake QEMU. */
 class QemuProberTest {
     private static final String MACHINE = "pc-i440fx-11.1,accel=kvm";
     private static final List<String> COMMAND_LINE =

@@ -22,8 +22,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Real guests whose own disk fails, and that go on over the copy on another server. Needs root and
- * the BELAY_* variables.
+ * Tests disk borrowing with real guests: when a VM's local disk fails, the guest keeps running and
+ * uses the mirrored copy on another server. These tests need root and the BELAY_* environment
+ * variables.
  */
 @Tag("disks")
 @Timeout(900)
@@ -48,12 +49,14 @@ class RealBorrowingTest {
         awaitResult(lab.b.hypervisor().pairs().awaitLockstep(lab.runRight(2), lab.runRight(1)));
     }
 
-    /** As whoever decides about it is each second: a raise does not go on without. */
+    /**
+     * Repeats the protection level, as the cluster does every second. Without this keep-alive, the
+     * server aborts the migration.
+     */
     private void sendKeepAlive() {
         lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(1), lab.spec().level());
     }
 
-    /** As the journal has it done. */
     private void borrowMirrorDisks() {
         awaitResult(lab.a.hypervisor().pairs().borrowDisks(lab.runRight(1), lab.runRight(2)));
     }
@@ -88,7 +91,7 @@ class RealBorrowingTest {
             lab.a.reopen();
             assertThat(awaitResult(lab.a.hypervisor().replicas().reattach()).getFirst().pairRole())
                     .isEqualTo(new PairRole.Borrower(lab.runRight(2)));
-            // The new process has yet to connect to its QEMU.
+            // Retry until the restarted node has reconnected to QEMU.
             Awaitility.await()
                     .atMost(Duration.ofMinutes(1))
                     .ignoreExceptions()
@@ -110,7 +113,6 @@ class RealBorrowingTest {
         assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
     }
 
-    /** Nor is its end waited for. */
     @Test
     void switchesToMirrorWithoutWaitingForHungDisk() throws Exception {
         startMirrored();
@@ -150,7 +152,6 @@ class RealBorrowingTest {
                                 DiskHistory.HAS_RUN));
     }
 
-    /** The first time it cannot. */
     @Test
     void guestMigratesToMirrorAfterFailedFirstAttempt() throws Exception {
         startMirrored();

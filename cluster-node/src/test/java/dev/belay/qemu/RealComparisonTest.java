@@ -31,8 +31,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Copies of disks to a server that has older ones, of an age that nobody knows. Needs root and the
- * BELAY_* variables.
+ * Tests how disk mirroring resumes with a server that has outdated copies and no record of the
+ * changes. Belay compares checksums and copies only the blocks that differ. These tests need root
+ * and the BELAY_* environment variables.
  */
 @Tag("disks")
 @Timeout(900)
@@ -45,7 +46,7 @@ class RealComparisonTest {
     @SuppressWarnings("NullAway.Init")
     private PairLab lab;
 
-    /** The guest writes to the first of two disks; the second has much in it. */
+    /** Sets up two disks. The guest writes to the first, and the second is full of random data. */
     @BeforeEach
     void openLab() throws IOException {
         lab = new PairLab();
@@ -81,7 +82,10 @@ class RealComparisonTest {
         return vmDirectory(server).resolve(diskName + ".raw");
     }
 
-    /** The guest of the second server stands still meanwhile. */
+    /**
+     * Pauses the guest on {@code lab.b}, and asserts that the disk copies on both servers are
+     * identical.
+     */
     private void assertSameBytes(int epoch) throws IOException {
         var qmp = lab.qmp(lab.b, epoch);
         qmp.run("stop");
@@ -98,7 +102,10 @@ class RealComparisonTest {
         }
     }
 
-    /** The VM runs on the second server, and the first one, where it ran, is back. */
+    /**
+     * Fails the VM over to {@code lab.b}, and then changes a few bytes in the disk copies on {@code
+     * lab.a}.
+     */
     private void failOverAndDiverge() throws Exception {
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
@@ -111,10 +118,10 @@ class RealComparisonTest {
             RealPairTest.awaitEvent(lab.a, ReplicaEvent.Exited.class);
         }
         lab.start(lab.b, 3);
-        // What its disk lost, or got and nobody heard of.
+        // Simulate writes that the disk lost or that were never acknowledged.
         writeByte(diskFile(lab.a, "data"), 20 * MIB, 1);
         writeByte(diskFile(lab.a, "data"), DATA_MIB * MIB - 1, 1);
-        // Where the other one has nothing.
+        // The other copy has a hole at this offset.
         writeByte(diskFile(lab.a, "root"), 31 * MIB, 1);
     }
 
@@ -137,7 +144,7 @@ class RealComparisonTest {
             assertSameBytes(3);
             assertThat(lab.qmp(lab.b, 3).bitmaps("leg1L.e3")).isEmpty();
 
-            // On the way into lockstep, too.
+            // The copies are also compared when the VM enters lockstep instead of plain mirroring.
             awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(3), lab.runRight(4)));
             diskClient.awaitReplies(10);
             Files.delete(vmDirectory(lab.a).resolve("base.json"));
@@ -197,7 +204,7 @@ class RealComparisonTest {
                                 DiskHistory.HAS_RUN));
     }
 
-    /** As of a server that runs an earlier version. */
+    /** Simulates a mirror server that runs an earlier Belay version. */
     @Test
     void copiesWholeDiskWhenPeerHasNoChecksumExport() throws Exception {
         assertFullCopyAfter(() ->
@@ -205,7 +212,7 @@ class RealComparisonTest {
                         .run("block-export-del", QmpClient.arguments().put("id", "sums1")));
     }
 
-    /** As when the other server's node starts anew meanwhile. */
+    /** Simulates a restart of the mirror server's node process during the comparison. */
     @Test
     void copiesWholeDiskWhenPeerSendsNoChecksums() throws Exception {
         var files = ReplicaFiles.of(lab.a.settings.runDir(), lab.runRight(4).vm(), new Epoch(4));

@@ -33,7 +33,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Asks real QEMUs and storage daemons, through QMP, to open what is not theirs. */
+/**
+ * Tests confinement, the sandbox around each QEMU and storage daemon. The tests use QMP commands to
+ * make a process open files and sockets. It must be able to open only its own.
+ */
 @Tag("security")
 @Timeout(600)
 class RealConfinementTest {
@@ -114,7 +117,7 @@ class RealConfinementTest {
     @Test
     @Tag("smoke")
     void vmCanAccessOnlyItsOwnDisks() throws IOException {
-        // File permissions must not be what stops it.
+        // Relax the file permissions, so that only confinement can deny access.
         Files.setPosixFilePermissions(lab.a.dir, PosixFilePermissions.fromString("rwxr-xr-x"));
         var secretFile = Files.writeString(lab.a.dir.resolve("key"), "secret");
         var ownFiles = start(PairLab.VM, 1, PairLab.disk("root"));

@@ -35,7 +35,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Thin provisioning, the fast path's failures and online verification, with real guests. */
+/**
+ * Tests the disk I/O of real guests: thin provisioning, the comparison of mirrored copies while the
+ * guest runs, and disk failures. Some tests use the fast path, on which QEMU opens disk files
+ * directly instead of through a storage daemon.
+ */
 @Tag("disks")
 @Timeout(900)
 class RealDataPathTest {
@@ -164,7 +168,7 @@ class RealDataPathTest {
                 client.awaitReplies(10);
                 drive.hang();
                 RealPairTest.awaitEvent(lab.a, ReplicaEvent.DiskUnresponsive.class);
-                // FastPathTest covers a node that stays connected.
+                // Restart the node during the hang. FastPathTest covers the case without a restart.
                 awaitResult(lab.a.reopen().replicas().reattach());
                 assertThatThrownBy(() -> awaitResult(switchToMirrorDisks())).isInstanceOf(HypervisorException.class);
                 assertThat(RealPairTest.awaitEvent(lab.a, ReplicaEvent.Exited.class).toString())

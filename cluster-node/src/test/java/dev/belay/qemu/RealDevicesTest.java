@@ -39,7 +39,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Slots and boot order as real firmware and a real guest see them. */
+/**
+ * Checks with real firmware and a real guest that PCI addresses and the boot order stay stable when
+ * devices are added or removed.
+ */
 @Tag("guests")
 class RealDevicesTest {
     private static final int CD_SECTOR_BYTES = 2048;
@@ -120,7 +123,10 @@ class RealDevicesTest {
         return DeviceIdentity.resolve(desiredSpec, currentSpec, number -> NicAddresses.generateMac(desiredSpec.name(), number));
     }
 
-    /** UEFI cannot run the boot sectors, but names each device that it tries. */
+    /**
+     * Returns the first boot attempt in the serial log after the offset. UEFI cannot run the boot
+     * sectors, but logs each device that it tries.
+     */
     private static String firstBootAttempt(Path serialLog, int offset) {
         var attemptPattern = Pattern.compile("(booted|BdsDxe:) [^\n]*\n");
         return await().atMost(Duration.ofMinutes(1))
@@ -137,10 +143,12 @@ class RealDevicesTest {
                 .group();
     }
 
-    /** Returns code that prints its name on the serial port and halts. */
+    /**
+     * Returns a boot sector that prints "booted" and the given name to the serial port, and then
+     * halts.
+     */
     private static byte[] bootSector(String name) {
-        var code = new StringBuilder("baf803"); // mov dx, 0x3f8
-        // mov al, letter; out dx, al
+        var code = new StringBuilder("baf803"); // The code is "mov dx, 0x3f8", followed by "mov al, letter; out dx, al" for each letter.
         ("booted " + name + "\n")
                 .chars()
                 .forEach(letter -> code.append("b0%02xee".formatted(letter)));
@@ -157,7 +165,10 @@ class RealDevicesTest {
                 name, DiskKind.MIRRORED, Optional.of(file.toString()), "raw", 0, false, bus);
     }
 
-    /** Writes El Torito's boot record, catalog and image to sectors 17, 18 and 19. */
+    /**
+     * Writes a minimal bootable ISO. Its El Torito boot record, boot catalog and boot image are in
+     * sectors 17, 18 and 19.
+     */
     private static String writeBootableIso(Path dir) throws IOException {
         var iso =
                 ByteBuffer.allocate(512 * CD_SECTOR_BYTES)

@@ -32,7 +32,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** What a real guest does by itself, and how it is asked to end. Needs root and BELAY_*. */
+/**
+ * Tests how a real guest shuts down and how it survives a full disk. These tests need root and the
+ * BELAY_* environment variables.
+ */
 @Tag("guests")
 @Timeout(900)
 class RealGuestTest {
@@ -63,7 +66,7 @@ class RealGuestTest {
         return new ReplicaEvent.Exited(runRight, Cause.POWERED_OFF, "the guest powered off");
     }
 
-    /** It boots, and is deaf until it is up. */
+    /** The guest ignores the power button until it has booted. */
     @Test
     void shutdownRequestIsRepeatedUntilGuestReacts() throws Exception {
         var runRight = start();
@@ -163,7 +166,6 @@ class RealGuestTest {
         public void onClose(String reason) {}
     }
 
-    /** To the last block. */
     private static void fillFileSystem(Path fillerFile) throws IOException {
         try (var out = Files.newOutputStream(fillerFile)) {
             while (true) {
@@ -174,7 +176,7 @@ class RealGuestTest {
         }
     }
 
-    /** More than a file has in store for its guest. */
+    /** Makes the guest write more data than its disk file has already allocated. */
     private void writeInGuest() {
         try {
             for (var i = 0; i < 60; i++) {

@@ -16,18 +16,25 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** A real guest in lockstep, whose IPv6 is held until the next checkpoint. */
+/**
+ * Tests IPv6 in lockstep, where a real guest runs on both a primary and a secondary server.
+ * Outgoing IPv6 frames are held back until the next checkpoint has copied the primary's state to
+ * the secondary.
+ */
 @Tag("lockstep")
 @Timeout(1800)
 class RealIpv6Test {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
     private static final int TAKEOVERS = Boolean.getBoolean("belay.deep") ? 20 : 2;
 
-    /** Each reply repeats the last one's number, and adds one that the secondary cannot guess. */
+    /**
+     * Replies to each line with two numbers: the previous timestamp and a new timestamp. Timestamps
+     * differ between the primary and the secondary.
+     */
     private static final String CHAINED_REPLY_SCRIPT =
             "old=0; while read l; do { read l; read l; read a b new c; } </proc/timer_list; echo $old $new; old=$new; done";
 
-    /** A client that notices if the guest has forgotten a reply. */
+    /** A client that fails if the guest loses state that it has already sent in a reply. */
     private static final class ChainedReplyClient implements AutoCloseable {
         private final Socket socket;
         private final BufferedReader replies;
@@ -74,7 +81,10 @@ class RealIpv6Test {
         await().atMost(TIMEOUT).until(() -> lab.isReachableOverIpv6(Duration.ofSeconds(1)));
     }
 
-    /** The primary dies right after a reply, which an early release would have made unsafe. */
+    /**
+     * Kills the primary right after a reply. If that reply had been sent before a checkpoint, the
+     * secondary would continue with a different timestamp.
+     */
     @Test
     void connectionsSurviveTakeoverWithoutLosingState() throws Exception {
         try (var lab = new PairLab()) {

@@ -23,7 +23,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Syncs of disks that are large enough to be queued, or to take long to search for holes. */
+/**
+ * Tests the sync of a large disk to its mirror server. A large sync must queue behind other bulk
+ * transfers, and may spend a long time scanning the sparse file for holes.
+ */
 @Tag("disks")
 @Timeout(900)
 class RealLargeSyncTest {
@@ -105,8 +108,8 @@ class RealLargeSyncTest {
                                         lab.spec(),
                                         DiskHistory.HAS_RUN));
 
-        // The first report comes just after the job has begun. A stopped daemon prolongs its
-        // search.
+        // The first progress report arrives just after QEMU's copy job has started. Pause the
+        // storage daemon at that point, to prolong the scan for holes.
         var sync =
                 lab.a
                         .hypervisor()
@@ -144,10 +147,12 @@ class RealLargeSyncTest {
         return lab.a.hypervisor().inspector().transfers().containsValue(TransferProgress.queued(jobs));
     }
 
+    /** Takes one slot in server a's queue of bulk transfers. */
     private BulkQueue.Slot occupySenderSlot(String job) {
         return lab.a.hypervisor().bulkQueue().enter(BulkQueue.Urgency.START, 0, job, _ -> {});
     }
 
+    /** Takes one slot in server b's queue of incoming syncs. */
     private void occupyReceiverSlot(String vm) {
         awaitResult(
                 lab.b

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Samples the load of 20 real guests, and prints what that costs. */
+/** Samples the load of 20 real guests, and prints the CPU cost of sampling. */
 @Tag("guests")
 @Timeout(900)
 class RealLoadTest {
@@ -61,7 +61,10 @@ class RealLoadTest {
         }
     }
 
-    /** Of all processes, so that it includes the QEMUs that answer. */
+    /**
+     * Returns the total CPU time of all processes, because sampling also uses CPU time in the QEMU
+     * processes.
+     */
     private static Duration cpuTime() {
         return ProcessHandle.allProcesses()
                 .flatMap(process -> process.info().totalCpuDuration().stream())

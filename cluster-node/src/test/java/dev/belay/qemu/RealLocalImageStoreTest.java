@@ -36,7 +36,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Images of the cluster on one server, with the real qemu-img. */
+/** Tests the image store with the real qemu-img. */
 @Tag("guests")
 class RealLocalImageStoreTest {
     private static final int DATA_BYTES = 2 << 20;
@@ -60,7 +60,6 @@ class RealLocalImageStoreTest {
         imageStore = new LocalImageStore(settings, new BulkQueue());
     }
 
-    /** As most people have them. What they become has the same bytes for the guest. */
     @ParameterizedTest
     @ValueSource(strings = {"raw", "qcow2", "vmdk", "vdi", "vhdx", "vpc", "qed"})
     void importPreservesContentOfEachFormat(String format) throws IOException {
@@ -87,7 +86,7 @@ class RealLocalImageStoreTest {
         assertThat(fileOf(registeredImages.getFirst())).hasBinaryContent(bytes);
     }
 
-    /** As a download that broke off leaves it. QEMU would read zeros, and say nothing. */
+    /** Simulates an interrupted download. QEMU would silently read the missing part as zeros. */
     @ParameterizedTest
     @ValueSource(strings = {"qcow2", "vmdk", "vdi", "vhdx", "vpc"})
     void truncatedFileIsRejected(String format) throws IOException {
@@ -156,7 +155,7 @@ class RealLocalImageStoreTest {
         assertThat(fileNames()).isEmpty();
     }
 
-    /** Here qemu-img never comes to an end. */
+    /** Uses a fake qemu-img whose conversion never finishes. */
     @Test
     void canceledImportLeavesNoFiles() throws IOException {
         var file = createImageFile("raw");
@@ -205,7 +204,10 @@ class RealLocalImageStoreTest {
                 .hasBinaryContent(bytes);
     }
 
-    /** A process that was killed leaves half a file, and somebody may cut off a whole one. */
+    /**
+     * This test also checks that the store deletes the ".unfinished" file that an interrupted
+     * import left behind.
+     */
     @Test
     void truncatedImageIsSetAsideAndFetchedAgain() throws IOException {
         importImage(createImageFile("raw"));
@@ -239,7 +241,9 @@ class RealLocalImageStoreTest {
                 imageStore.add("debian", file.toString(), admission).toCompletableFuture().join());
     }
 
-    /** Why it fails, before it begins or later. */
+    /**
+     * Returns the error message, whether it is thrown at the start or reported through the channel.
+     */
     private String importError(Path file) throws IOException {
         try {
             return importImage(file);
@@ -251,7 +255,10 @@ class RealLocalImageStoreTest {
         }
     }
 
-    /** The last thing that a line tells. When that has come, all files are as they stay. */
+    /**
+     * Returns the last progress message. The import has finished changing files when this method
+     * returns.
+     */
     private static String readLastLine(GuestChannel channel) throws IOException {
         return new String(readAll(channel), StandardCharsets.UTF_8).lines().toList().getLast();
     }

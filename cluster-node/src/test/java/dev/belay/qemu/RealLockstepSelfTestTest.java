@@ -26,7 +26,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real QEMUs on trial. Needs root and the BELAY_* variables. */
+/**
+ * Runs {@link LockstepSelfTest}, which checks that a QEMU build can replicate a running VM, on a
+ * real QEMU. These tests need root and the BELAY_* environment variables.
+ */
 @Tag("lockstep")
 @Timeout(900)
 class RealLockstepSelfTestTest {
@@ -48,7 +51,7 @@ class RealLockstepSelfTestTest {
                 .build();
     }
 
-    /** The real one after a line of its own. */
+    /** Returns a script that runs the given line and then the real QEMU. */
     private Path wrapQemu(String line) {
         return TestProgram.write(
                 dir.resolve("qemu"),
@@ -65,12 +68,14 @@ class RealLockstepSelfTestTest {
                 new GuestCpu("tcg", CpuIdentity.parse("default")));
     }
 
-    /** On a busy machine it may fail, and is tried again after five minutes. */
+    /**
+     * Waits until the self-test passes. The first attempt may fail on a busy machine, so the
+     * timeout covers the retry that follows five minutes later.
+     */
     private static void awaitPass(LockstepSelfTest selfTest) {
         await().atMost(Duration.ofMinutes(7)).until(() -> selfTest.problem().isEmpty());
     }
 
-    /** Until it is known, one way or the other. */
     private static void awaitOutcome(LockstepSelfTest selfTest) {
         await().atMost(Duration.ofMinutes(3))
                 .until(() ->
@@ -95,7 +100,8 @@ class RealLockstepSelfTestTest {
         firstRun.start();
         awaitPass(firstRun);
         System.out.printf("measured: self-test took %d ms%n", (System.nanoTime() - startNanos) / 1_000_000);
-        // Labs beside this one come and go meanwhile; what a trial leaves stays.
+        // Check for leaked tap devices. Polling is needed because concurrent tests create temporary
+        // taps too.
         var newTaps = new ArrayList<>(Taps.devicesWithPrefix(""));
         newTaps.removeAll(initialTaps);
         await().atMost(Duration.ofMinutes(3))
@@ -110,7 +116,7 @@ class RealLockstepSelfTestTest {
         secondRun.start();
         assertThat(secondRun.problem()).isEmpty();
 
-        // Another build is another thing to prove.
+        // A different build needs its own self-test.
         var otherBuildRun = selfTest(settings(wrapQemu("")));
         otherBuildRun.start();
         assertThat(otherBuildRun.problem().orElseThrow()).contains("self-test is running on alpha");

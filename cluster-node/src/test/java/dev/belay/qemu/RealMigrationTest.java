@@ -34,7 +34,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** Real guests that go to another server while they run. Needs root and the BELAY_* variables. */
+/**
+ * Tests the live migration of real guests. In a migration, {@code sync} transfers the VM and leaves
+ * it paused on both servers, {@code awaitLockstep} confirms the transfer on the target, and {@code
+ * goSolo} resumes the VM on one server. These tests need root and the BELAY_* environment
+ * variables.
+ */
 @Tag("disks")
 @Timeout(900)
 class RealMigrationTest {
@@ -75,7 +80,6 @@ class RealMigrationTest {
         return spec.withDisks(disks);
     }
 
-    /** As the journal has it done: the first one is ended, the second one goes on. */
     private void migrate(QemuLab from, int sourceEpoch, QemuLab to, int targetEpoch) {
         var timings = lab.sync(from, sourceEpoch, to, targetEpoch);
         awaitResult(to.hypervisor().pairs().awaitLockstep(lab.runRight(targetEpoch), lab.runRight(sourceEpoch)));
@@ -124,11 +128,12 @@ class RealMigrationTest {
             diskClient.assertNoFailure();
             var acknowledgedWrites = diskClient.lastSequenceNumber();
             var storedRecords = lab.recordCount();
-            // It goes on writing.
+            // The client keeps writing meanwhile.
             assertThat(storedRecords).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
 
+    /** On the fast path, QEMU itself locks the disk file, instead of a storage daemon. */
     @Test
     void targetWaitsUntilSourceQemuReleasesDiskLock() throws Exception {
         startWithDisk(disk(DiskKind.SHARED).withFastPath(true));
@@ -221,7 +226,7 @@ class RealMigrationTest {
                         DiskHistory.HAS_RUN);
     }
 
-    /** Another process of the node, which has found it and talks to it. */
+    /** Simulates a node restart, and waits until the node has reconnected to QEMU. */
     private void restartNode(QemuLab server, int epoch) {
         server.reopen();
         assertThat(awaitResult(server.hypervisor().replicas().reattach())).hasSize(1);
@@ -230,7 +235,7 @@ class RealMigrationTest {
                 .until(() -> server.hypervisor().qmp(lab.runRight(epoch)) != null);
     }
 
-    /** Nobody knows but the disk then that all of it has left. */
+    /** After the restarts, only the persisted state shows that the transfer has finished. */
     @Test
     void completesWhenBothNodesRestartBeforeSwitchover() throws Exception {
         startWithDisk(DiskKind.SHARED);
@@ -258,7 +263,10 @@ class RealMigrationTest {
         }
     }
 
-    /** Else that would show only when its guest has left the first one. */
+    /**
+     * If the target accepted the VM, the missing bridge would cause a failure only after the guest
+     * had left the source.
+     */
     @Test
     void targetWithoutBridgeIsRejected() throws Exception {
         startWithDisk(DiskKind.SHARED);
@@ -277,7 +285,10 @@ class RealMigrationTest {
         assertThat(lab.qmp(lab.b, 2).status()).isEqualTo("inmigrate");
     }
 
-    /** The file's own lock keeps the other server from it, whatever anybody was told. */
+    /**
+     * The file lock protects the disk even if the target is commanded to resume while the source
+     * still exists.
+     */
     @Test
     void targetWaitsUntilSourceReleasesSharedDisk() throws Exception {
         startWithDisk(DiskKind.SHARED);
@@ -293,7 +304,7 @@ class RealMigrationTest {
             assertThatThrownBy(() -> firstAttempt.get(2, TimeUnit.SECONDS))
                     .isInstanceOf(TimeoutException.class);
             assertThat(lab.qmp(lab.b, 2).status()).isEqualTo("paused");
-            // What that one has done already the next process finds.
+            // After a restart, the node must continue the interrupted operation.
             restartNode(lab.b, 2);
             var secondAttempt =
                     lab.b

@@ -37,8 +37,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Real guests at level RESTART whose disks have a copy on another server. Needs root and the
- * BELAY_* variables.
+ * Tests real guests whose disks are mirrored to a second server. A sync brings the mirror up to
+ * date. After the mirror is lost, {@code goSolo} lets the guest continue without it, and QEMU's
+ * dirty bitmaps record the writes for the next sync. These tests need root and the BELAY_*
+ * environment variables.
  */
 @Tag("disks")
 @Timeout(900)
@@ -50,7 +52,8 @@ class RealMirrorTest {
 
     @BeforeEach
     void openLab() throws IOException {
-        // Bitmaps that roll could shrink between two readings.
+        // Each flush of the mirror clears a dirty bitmap. Make flushes rare, so that the dirty byte
+        // count cannot shrink between two readings.
         lab =
                 new PairLab(
                         PairSettingsBuilder.builder(PairSettings.DEFAULT)
@@ -64,18 +67,22 @@ class RealMirrorTest {
         lab.close();
     }
 
-    /** Says whether only what had changed was copied. */
+    /** Syncs a mirror and returns whether the sync was incremental. */
     private boolean syncMirror(QemuLab primary, int primaryEpoch, QemuLab mirrorServer, int mirrorEpoch) {
         var startNanos = System.nanoTime();
         var timings = lab.sync(primary, primaryEpoch, mirrorServer, mirrorEpoch);
         awaitResult(mirrorServer.hypervisor().pairs().awaitLockstep(lab.runRight(mirrorEpoch), lab.runRight(primaryEpoch)));
         printElapsed("mirrored, " + timings, startNanos);
-        // None of them would see what is written to both.
+        // No bitmap may remain on the local block node, because it would not record the mirrored
+        // writes.
         assertThat(lab.qmp(primary, primaryEpoch).bitmaps("leg0L." + lab.runRight(primaryEpoch).epoch())).isEmpty();
         return timings.getFirst().step().contains("KiB that had changed");
     }
 
-    /** Bytes that the other one may lack, by this node's notes. */
+    /**
+     * Returns how many bytes the mirror may be missing, according to the block node's dirty
+     * bitmaps.
+     */
     private long dirtyBytes(String blockNode) {
         return Collections.max(lab.qmp(lab.a, 1).dirtyBytes(blockNode).values());
     }
@@ -94,7 +101,7 @@ class RealMirrorTest {
         return server.settings.disksDir().resolve("legs").resolve(PairLab.VM).resolve("root.raw");
     }
 
-    /** While the guest stands still. */
+    /** Pauses the guest, and asserts that both disk copies are identical. */
     private void assertSameBytes() throws IOException {
         var qmp = lab.qmp(lab.a, 1);
         qmp.run("stop");
@@ -144,10 +151,11 @@ class RealMirrorTest {
             assertThat(syncMirror(lab.a, 1, lab.b, 3)).as("incremental sync").isTrue();
             diskClient.awaitReplies(20);
             assertSameBytes();
-            // Its node is not heard, which is no matter of its own.
+            // Missed heartbeats from the mirror's node do not by themselves end the mirroring.
             assertThat(lab.a.hypervisor().pairs().onPeerSilent(lab.runRight(1))).isFalse();
             diskClient.awaitReplies(20);
-            // Nothing closes the connection.
+            // Now simulate a hang. Unlike a killed daemon, a paused daemon leaves its connection
+            // open.
             lostAtNanos = System.nanoTime();
             var mirrorDaemon = lab.replicaProcess(lab.b, 3, Role.STORAGE);
             PairLab.signal(mirrorDaemon, "STOP");
@@ -169,7 +177,7 @@ class RealMirrorTest {
             acknowledgedWrites = diskClient.lastSequenceNumber();
         }
         lab.start(lab.b, 5);
-        // One may have been written and not been acknowledged.
+        // One record may have been written but not acknowledged.
         assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
     }
 
@@ -194,10 +202,14 @@ class RealMirrorTest {
         assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
     }
 
-    /** The copy has it, and the next write to it mends it, mostly. */
+    /**
+     * The local disk is not marked as failed, because the next write to the sector usually repairs
+     * it.
+     */
     @Test
     void mirrorServesReadOfUnreadableLocalSector() throws Exception {
-        // Of the file system's head; an empty one would not be read.
+        // Use a sector of the superblock, because reading an unallocated sector would not reach the
+        // injected fault.
         var sector = 2;
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
@@ -215,7 +227,7 @@ class RealMirrorTest {
         }
     }
 
-    /** A whole copy cannot be made then, however often that is tried. */
+    /** Every sync attempt fails, because the disk cannot be copied completely. */
     @Test
     void unreadableSectorFailsSyncButGuestContinues() throws Exception {
         lab.start(lab.a, 1);
@@ -233,7 +245,7 @@ class RealMirrorTest {
         }
     }
 
-    /** As on any machine. */
+    /** The guest gets the error and keeps running, as on a physical machine. */
     @Test
     void standaloneGuestReceivesReadError() throws Exception {
         var spec = lab.spec();
@@ -241,7 +253,8 @@ class RealMirrorTest {
         awaitResult(lab.a.hypervisor().replicas().start(lab.runRight(1), lab.spec(), DiskHistory.NONE));
         Files.write(rootDiskFile(lab.a), new byte[] {1}, StandardOpenOption.WRITE);
         var qmp = lab.qmp(lab.a, 1);
-        // Its firmware looks there for something to boot. One that is reset before it is up hangs.
+        // Wait until the firmware reads the boot sector, because an earlier reset would make it
+        // hang.
         awaitReads(qmp, "rd_operations");
         DiskFaultInjector.failSectorReads(lab.storageQmp(lab.a, 1), 0, 0);
         qmp.run("system_reset");
@@ -262,7 +275,10 @@ class RealMirrorTest {
                 .logTail(Role.QEMU);
     }
 
-    /** Not in between, in which QEMU names a node of the copy's and no disk. */
+    /**
+     * Belay reports the failed disk only after the sync has ended. During the sync, QEMU's error
+     * events refer to the copy job's block node instead of the disk.
+     */
     @Test
     void localDiskFailureDuringSyncAbortsSyncAndIsReported() throws Exception {
         lab.start(lab.a, 1);
@@ -297,8 +313,10 @@ class RealMirrorTest {
     }
 
     /**
-     * More than once, as QEMU dies only now and then of a copy that ends in the middle of a write;
-     * with {@code GLIBC_TUNABLES=glibc.malloc.perturb=165:glibc.malloc.tcache_count=0} more often.
+     * Interrupting a copy in the middle of a write can crash QEMU, but only occasionally, so the
+     * test interrupts several syncs. {@code
+     * GLIBC_TUNABLES=glibc.malloc.perturb=165:glibc.malloc.tcache_count=0} makes such a crash more
+     * likely.
      */
     @Test
     void guestSurvivesInterruptedSyncs() throws Exception {
@@ -311,7 +329,7 @@ class RealMirrorTest {
                 diskClient.awaitReplies(5);
                 assertStandalone();
             }
-            // Half a copy is never booted, and nothing to go on from.
+            // A partial copy can neither be booted nor serve as the base of an incremental sync.
             assertThatThrownBy(() ->
                             awaitResult(
                                     lab.b
@@ -357,8 +375,9 @@ class RealMirrorTest {
     }
 
     /**
-     * Between the moment in which a quorum may do without the mirror and the one in which a bitmap
-     * sees what is written.
+     * QEMU's "quorum" block driver sends each write to both copies. Detaching the mirror first
+     * removes it from that driver, and then starts a dirty bitmap. A write between these two steps
+     * would be missed by the next sync.
      */
     @Test
     @Tag("smoke")
@@ -389,7 +408,7 @@ class RealMirrorTest {
                         }
                     });
             RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
-            // QEMU tells which copy failed before it has stopped the guest for it.
+            // Poll, because QEMU reports the write error before it pauses the guest.
             Awaitility.await().atMost(TIMEOUT).until(() -> qmp.status().equals("io-error"));
             awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
             diskClient.awaitReplies(20);

@@ -21,13 +21,15 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** A real guest in lockstep that has two of everything. Needs root and the BELAY_* variables. */
+/**
+ * Runs a real guest that has two CPUs, two disks and two NICs on two servers at once (lockstep).
+ * This test needs root and the BELAY_* environment variables.
+ */
 @Tag("lockstep")
 @Timeout(900)
 class RealMultiDevicePairTest {
     private static final int LATENCY_BUDGET_MILLIS = 150;
 
-    /** The clock of a guest is right within less. */
     private static final Duration CLOCK_TOLERANCE = Duration.ofSeconds(1);
 
     private static final String SECOND_NIC_MAC = "52:54:00:78:01:11";
@@ -46,7 +48,10 @@ class RealMultiDevicePairTest {
         lab.close();
     }
 
-    /** It writes to the second of its disks, and each card answers for its own address only. */
+    /**
+     * Adds a second CPU, disk and NIC. The guest writes to the second disk. Each NIC answers ARP
+     * requests only for its own address.
+     */
     private VmSpec withTwoOfEachDevice(VmSpec spec) {
         var nic = spec.nics().getFirst();
         return spec.withCpus(2)
@@ -94,7 +99,7 @@ class RealMultiDevicePairTest {
             awaitReplies(memoryClient, secondNicClient, diskClient);
             var acknowledgedWrites = diskClient.lastSequenceNumber();
             var storedRecords = lab.recordCount();
-            // It goes on writing.
+            // The client keeps writing meanwhile.
             assertThat(storedRecords).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
         var qmp = lab.qmp(lab.a, 3);
@@ -109,7 +114,7 @@ class RealMultiDevicePairTest {
                         .stop(lab.runRight(3).vm(), lab.runRight(3).epoch(), StopMode.KILL));
     }
 
-    /** A guest's clock stands while QEMU has stopped it. */
+    /** Pauses the guest for a while, which also stops its clock. */
     private void makeGuestClockLag() {
         var qmp = lab.qmp(lab.a, 1);
         qmp.run("stop");
@@ -132,7 +137,7 @@ class RealMultiDevicePairTest {
 
     private long guestTimeMillis() throws IOException {
         try (var connection = IdleEchoConnection.connect(lab.guestAddress(), 9, 10_000)) {
-            connection.readLine(); // its greeting
+            connection.readLine(); // Skip the greeting.
             return new BigDecimal(connection.request("!time")).movePointRight(3).longValue();
         }
     }

@@ -23,8 +23,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Connections that were opened since the last checkpoint before a failover. The two copies know
- * them by different sequence numbers. Needs root and the BELAY_* variables.
+ * Tests whether new TCP connections survive a lockstep failover. In lockstep, the guest runs on
+ * both a primary and a secondary server, and each instance chooses its own TCP sequence numbers.
+ * The numbers differ until a checkpoint copies the primary's state to the secondary. These tests
+ * need root and the BELAY_* environment variables.
  */
 @Tag("lockstep")
 @Timeout(900)
@@ -37,7 +39,7 @@ class RealPairConnectionsTest {
 
     private final List<IdleEchoConnection> connections = new ArrayList<>();
 
-    /** Which runs the guest, and at what epoch. */
+    /** The server that currently runs the guest. */
     @SuppressWarnings("NullAway.Init")
     private QemuLab primary;
 
@@ -62,7 +64,8 @@ class RealPairConnectionsTest {
         lab.start(primary, epoch);
         try (var serverSocket = new ServerSocket(0, 50, InetAddress.getByName(lab.a.hostAddress()))) {
             serverSocket.setSoTimeout(TIMEOUT_MILLIS);
-            // Its greeting is not the same on both servers, and would ask for a checkpoint.
+            // Connect before lockstep starts. The guest's greeting on this port would differ
+            // between the servers and trigger a checkpoint.
             var controlConnection = track(IdleEchoConnection.connect(lab.guestAddress(), 9, TIMEOUT_MILLIS));
             controlConnection.readLine();
             for (var round = 1; round <= 2; round++) {
@@ -94,7 +97,7 @@ class RealPairConnectionsTest {
         }
     }
 
-    /** Where the guest does nothing for that, as README asks it to. */
+    /** Uses a guest without the recommended setting {@code tcp_syncookies=2}. */
     @Test
     void connectionsOpenedBeforeCheckpointSurviveWithoutSynCookies() throws Exception {
         lab.useSpec(withoutForcedSynCookies(lab.spec()));
@@ -112,7 +115,10 @@ class RealPairConnectionsTest {
         verifyAllConnections();
     }
 
-    /** Until the next checkpoint the secondary has wrong sequence numbers for it. */
+    /**
+     * If a checkpoint interrupts the handshake, the secondary has the wrong sequence numbers until
+     * the next checkpoint.
+     */
     @Test
     void connectionOpenedAcrossCheckpointSurvivesOnceGuestReplied() throws Exception {
         lab.start(primary, epoch);
@@ -124,7 +130,7 @@ class RealPairConnectionsTest {
         connection.verifyEcho();
     }
 
-    /** The client's last packet of the handshake is dropped until a checkpoint has passed. */
+    /** Opens a connection, and drops the handshake's final ACK until a checkpoint has completed. */
     private IdleEchoConnection connectAcrossCheckpoint() throws IOException {
         var table = "inet " + lab.a.bridge;
         nft(
@@ -171,7 +177,7 @@ class RealPairConnectionsTest {
         }
     }
 
-    /** A connection that the guest opened, and in which nobody has said anything. */
+    /** Makes the guest open a connection to the test, without sending any data. */
     private IdleEchoConnection openFromGuest(IdleEchoConnection controlConnection, ServerSocket serverSocket) throws IOException {
         assertThat(controlConnection.request("!dial " + lab.a.hostAddress() + " " + serverSocket.getLocalPort()))
                 .isEqualTo("dialed");
@@ -179,9 +185,10 @@ class RealPairConnectionsTest {
     }
 
     /**
-     * The guest had said nothing in them yet, for that waits for a checkpoint; the other copy is
-     * still about to open them. So the client's ends are of no use, and the guest opens them anew.
-     * If the two copies differed in something else, there was a checkpoint, and they go on.
+     * Checks the connections that the guest opened just before the failover. They carried no data,
+     * so they triggered no checkpoint, and the secondary had not finished opening them. They must
+     * be reset and reopened from the same ports, unless an unrelated checkpoint happened to
+     * preserve them.
      */
     private void assertSurvivedOrReopened(ServerSocket serverSocket, List<IdleEchoConnection> unusedOutbound) throws IOException {
         var resetPorts = new ArrayList<Integer>();
@@ -212,7 +219,10 @@ class RealPairConnectionsTest {
         lab.sync(primary, epoch, secondary(), epoch + 1);
     }
 
-    /** Of those that nobody asks for; then whatever happens comes since the last one. */
+    /**
+     * Makes the checkpoint interval very long, and waits for the checkpoint that was already
+     * scheduled.
+     */
     private void suspendPeriodicCheckpoints() throws InterruptedException {
         var initialCount = primary.hypervisor().checkpointCount(lab.runRight(epoch));
         lab.qmp(primary, epoch)

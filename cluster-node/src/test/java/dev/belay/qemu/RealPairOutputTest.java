@@ -18,13 +18,18 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** What of two servers' guest is let out. Needs root, IPv6 and the BELAY_* variables. */
+/**
+ * Tests the packet filter of a lockstep guest, which runs on a primary and a secondary server at
+ * once. QEMU compares the IPv4 output of both instances, but cannot compare IPv6. IPv6 is therefore
+ * blocked in lockstep, and at protection level SYSTEM, which requests lockstep. These tests need
+ * root, IPv6 and the BELAY_* environment variables.
+ */
 @Tag("lockstep")
 @Timeout(900)
 class RealPairOutputTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
-    /** A guest that may answer does so in milliseconds. */
+    /** A guest whose output is not blocked replies within milliseconds. */
     private static final Duration NO_REPLY_TIMEOUT = Duration.ofSeconds(1);
 
     @SuppressWarnings("NullAway.Init")
@@ -55,7 +60,7 @@ class RealPairOutputTest {
         lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(1), ProtectionLevel.RESTART);
         awaitIpv6Reachable();
 
-        // A new process does not know what the kernel was told.
+        // A restarted node has no record of the rules that are installed in the kernel.
         lab.a.reopen();
         awaitResult(lab.a.hypervisor().replicas().reattach());
         setLevelAndAwaitFilterRule(lab.a, lab.runRight(1), ProtectionLevel.SYSTEM);
@@ -66,7 +71,7 @@ class RealPairOutputTest {
         awaitIpv6Reachable();
 
         lab.sync(lab.a, 1, lab.b, 3);
-        // Held up on its way.
+        // Simulates a delayed, outdated command.
         lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(1), ProtectionLevel.RESTART);
         assertIpv6Blocked(lab.a);
         lab.qemu(lab.a, 1).destroyForcibly();
@@ -77,7 +82,11 @@ class RealPairOutputTest {
         awaitIpv6Reachable();
     }
 
-    /** The second copy may have taken over meanwhile. Here it has not, so nothing else tells. */
+    /**
+     * A primary that lost contact must block its output, because the secondary may have taken over.
+     * In this test, the two QEMUs stay connected, so the restarted node can detect the earlier loss
+     * only from its persisted state.
+     */
     @Test
     void restartedNodeKeepsOutputBlockedAndReportsPeerLossAgain() throws Exception {
         lab.start(lab.a, 1);
@@ -95,7 +104,7 @@ class RealPairOutputTest {
         await().atMost(TIMEOUT).until(() -> lab.isReachableOverIpv4(TIMEOUT));
     }
 
-    /** The guest hears what comes over IPv6, and what it says to that is dropped. */
+    /** Asserts that the guest receives IPv6 packets but its replies are dropped. */
     private void assertIpv6Blocked(QemuLab server) {
         var initialCount = droppedPackets(server);
         assertThat(lab.isReachableOverIpv6(NO_REPLY_TIMEOUT)).isFalse();
@@ -120,7 +129,6 @@ class RealPairOutputTest {
         }
     }
 
-    /** Packets that were held back. */
     private static long droppedPackets(QemuLab server) {
         return rules(server)
                 .lines()

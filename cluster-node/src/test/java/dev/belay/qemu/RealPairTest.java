@@ -39,7 +39,15 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Real guests on two servers in lockstep. Needs root and the BELAY_* variables. */
+/**
+ * Tests real guests that run in lockstep as a pair of replicas: a primary and a secondary on
+ * different servers. Checkpoints periodically copy the primary's state to the secondary. The
+ * secondary keeps its disk writes since the last checkpoint in overlay files, and merges them into
+ * its disk when it takes over.
+ *
+ * <p>After a failure, the cluster would choose one replica to continue alone. The tests simulate
+ * that decision by calling {@code goSolo}. They need root and the BELAY_* environment variables.
+ */
 @Tag("lockstep")
 @Timeout(900)
 class RealPairTest {
@@ -81,7 +89,7 @@ class RealPairTest {
         }
     }
 
-    /** Nothing of any pair is left in the replica's QEMU. */
+    /** Asserts that the replica runs alone and that its QEMU has no replication objects left. */
     private void assertStandalone(QemuLab server, int epoch) {
         var qmp = lab.qmp(server, epoch);
         assertThat(qmp.nodes().keySet())
@@ -119,7 +127,8 @@ class RealPairTest {
             diskClient.awaitReplies(50);
             System.out.println(
                     "measured: max latency in ms: " + memoryClient.getAndResetMaxLatencyMillis() + " " + diskClient.getAndResetMaxLatencyMillis());
-            // The guest's memory, and the copy of it that a takeover gives back.
+            // Until it takes over, the secondary holds two copies of the guest's memory. Both must
+            // use huge pages.
             Awaitility.await()
                     .atMost(TIMEOUT)
                     .until(() -> hugePagesMib(lab.qemu(lab.b, 2)) > 1.9 * lab.spec().memoryMiB());
@@ -128,7 +137,7 @@ class RealPairTest {
             lab.qemu(lab.a, 1).destroyForcibly();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
             printTiming("primary killed -> PeerLost", startNanos);
-            // Nobody picked it yet: it has taken over, and waits.
+            // The secondary has prepared to take over, but stays paused until goSolo is called.
             Awaitility.await()
                     .atMost(TIMEOUT)
                     .until(() -> lab.qmp(lab.b, 2).status().equals("paused"));
@@ -186,7 +195,7 @@ class RealPairTest {
             memoryClient.awaitReplies(30);
             var initialCount = diskClient.lastSequenceNumber();
             var storedRecords = lab.recordCount();
-            // It goes on writing.
+            // The client keeps writing meanwhile.
             assertThat(storedRecords).isBetween(initialCount, diskClient.lastSequenceNumber() + 1);
         }
     }
@@ -227,7 +236,7 @@ class RealPairTest {
                                         secondaryRunRight,
                                         address,
                                         (stage, percent) -> {
-                                            // The first percent that is told need not be 0.
+                                            // The first reported percentage may be above 0.
                                             if (stage == killPoint.getKey()
                                                     && percent >= killPoint.getValue()) {
                                                 qemu.destroyForcibly();
@@ -248,7 +257,7 @@ class RealPairTest {
             System.out.println("measured: max latency in ms: " + diskClient.getAndResetMaxLatencyMillis());
             lab.sync(lab.a, 1, lab.b, epoch);
             diskClient.awaitReplies(10);
-            // A pair that somebody wants to end while nothing is wrong with it.
+            // The primary can also leave lockstep while the secondary is healthy.
             awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(epoch)));
             assertStandalone(lab.a, 1);
             diskClient.awaitReplies(10);
@@ -310,7 +319,8 @@ class RealPairTest {
                     .isEqualTo(new PairRole.Primary(lab.runRight(2)));
             assertThat(awaitResult(lab.b.hypervisor().replicas().reattach()).getFirst().pairRole())
                     .isEqualTo(new PairRole.Secondary(lab.runRight(1)));
-            // The processes that saw it are gone.
+            // The restarted node must confirm lockstep, although it was established before the
+            // restart.
             awaitSecondaryInLockstep();
             diskClient.awaitReplies(10);
             lab.qemu(lab.a, 1).destroyForcibly();
@@ -346,7 +356,7 @@ class RealPairTest {
                             (stage, _) -> {
                                 if (stage == SyncStage.MEMORY) {
                                     disksCopied.complete(null);
-                                    // As if its process had died here.
+                                    // Block the sync, as if the node process had died here.
                                     new CompletableFuture<Void>()
                                             .orTimeout(5, TimeUnit.SECONDS)
                                             .join();
@@ -363,7 +373,8 @@ class RealPairTest {
             }
             assertStandalone(lab.a, 1);
             diskClient.awaitReplies(10);
-            // What was on its way to that one may still arrive there.
+            // The secondary cannot be reused, because delayed writes from the old sync may still
+            // reach it.
             assertThatThrownBy(() ->
                             awaitResult(
                                     lab.a
@@ -374,7 +385,7 @@ class RealPairTest {
         }
     }
 
-    /** A guest that writes to its disk, on both servers by now. */
+    /** Starts a guest in lockstep, and returns a client that keeps writing to its disk. */
     private SequenceCheckingClient startWritingInLockstep() throws Exception {
         lab.start(lab.a, 1);
         var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8);
@@ -402,7 +413,10 @@ class RealPairTest {
         assertBothCopiesContain(acknowledgedWrites);
     }
 
-    /** Once both QEMUs have ended. */
+    /**
+     * Waits for both QEMUs to exit, then boots from each server's disk copy and checks that no
+     * acknowledged write is missing.
+     */
     private void assertBothCopiesContain(long acknowledgedWrites) throws Exception {
         awaitEvent(lab.a, ReplicaEvent.Exited.class);
         awaitEvent(lab.b, ReplicaEvent.Exited.class);
@@ -417,7 +431,10 @@ class RealPairTest {
         assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
     }
 
-    /** QEMU cuts none when one is not there, as at a takeover's second try. */
+    /**
+     * QEMU's "yank" command forcibly closes a list of connections, but does nothing if any of them
+     * is missing. A connection can be missing when a takeover is retried.
+     */
     @Test
     void missingConnectionDoesNotPreventYankingOthers() throws Exception {
         lab.start(lab.a, 1);
@@ -426,7 +443,10 @@ class RealPairTest {
         awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
     }
 
-    /** Both live and have lost each other; the second one has taken over and is heard by nobody. */
+    /**
+     * Disconnects the two running replicas, and waits until the secondary is paused and ready to
+     * take over.
+     */
     private void disconnectPair() throws Exception {
         lab.qmp(lab.b, 2).yank(connection -> connection.path("type").asText().equals("migration"));
         awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
@@ -472,8 +492,9 @@ class RealPairTest {
     }
 
     /**
-     * Returns what stalls. Nothing is on its way there any more: QEMU itself would wait for that,
-     * and notice no loss.
+     * Pauses the secondary's storage daemon, kills the primary, and returns the paused daemon. This
+     * method first waits until the daemon is idle. Otherwise QEMU would block on pending I/O and
+     * not detect the loss of the primary.
      */
     private ProcessHandle killPrimaryWithStalledSecondaryDisk() throws Exception {
         PairLab.signal(lab.qemu(lab.a, 1), "STOP");
@@ -497,7 +518,7 @@ class RealPairTest {
     void restartAfterCrashDuringTakeoverKeepsLatestWrites() throws Exception {
         long acknowledgedWrites;
         try (var diskClient = startWritingInLockstep()) {
-            // Its newest bytes cannot be written back.
+            // The stalled disk keeps the secondary from merging its overlays.
             killPrimaryWithStalledSecondaryDisk();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
             Awaitility.await().atMost(TIMEOUT).until(() -> readOverlayMarker().contains("OVERLAID"));
@@ -511,7 +532,7 @@ class RealPairTest {
                 .containsExactlyInAnyOrder("root.raw", "filled.json", "since.json", "flushes");
     }
 
-    /** What the guest writes after the takeover is newer than what the overlays hold. */
+    /** Writes after the takeover must not be overwritten with the older data in the overlays. */
     @Test
     void crashRightAfterTakeoverLosesNoWrites() throws Exception {
         long acknowledgedWrites;
@@ -526,7 +547,8 @@ class RealPairTest {
                 diskClient.assertNoFailure();
                 assertThat(System.nanoTime()).isLessThan(deadlineNanos);
             }
-            // The guest is heard again: from here on no start may go back to the overlays.
+            // The guest is writing again, so the marker that would make the next start merge the
+            // overlays must be gone.
             var markerExists = lab.b.settings.disksDir().resolve("legs/web/mark.json").toFile().exists();
             System.out.println(
                     "measured: guest replies again, "
@@ -543,7 +565,10 @@ class RealPairTest {
                 .containsExactlyInAnyOrder("root.raw", "filled.json", "since.json", "flushes");
     }
 
-    /** The newest bytes are in memory and in files that go with the process, until it is over. */
+    /**
+     * Until the takeover completes, the latest writes exist only in memory and in temporary overlay
+     * files.
+     */
     @Test
     void diskStallDelaysTakeoverWithoutDataLoss() throws Exception {
         try (var diskClient = startWritingInLockstep()) {
@@ -572,9 +597,7 @@ class RealPairTest {
         }
     }
 
-    /**
-     * Its disks hold newer bytes than the overlays by then, which must not be written over them.
-     */
+    /** The retry must not merge the overlays again, because the disks now hold newer data. */
     @Test
     void retriedTakeoverResumesWhereItFailed() throws Exception {
         try (var diskClient = startWritingInLockstep()) {
@@ -604,7 +627,10 @@ class RealPairTest {
         return Files.exists(markerFile) ? Files.readString(markerFile) : "";
     }
 
-    /** Its guest is let go, and goes on until it needs that disk, which here is at once. */
+    /**
+     * The guest resumes and runs until it needs the failed disk, which happens immediately in this
+     * test.
+     */
     @Test
     void diskFailureDuringTakeoverLosesNoData() throws Exception {
         long acknowledgedWrites;
@@ -652,7 +678,10 @@ class RealPairTest {
         return Integer.parseInt(result.output().strip());
     }
 
-    /** By QEMU's own word: what is told of it comes from here. */
+    /**
+     * Queries QEMU directly, because Belay's statistics would not show whether QEMU has applied the
+     * delay.
+     */
     @Test
     void checkpointDelayIsAdjustedToConfiguredBounds() throws Exception {
         lab.close();
@@ -679,7 +708,7 @@ class RealPairTest {
         }
     }
 
-    /** What the raise was good for costs something, and that is told. */
+    /** Waits until the primary reports checkpoint statistics. */
     private void awaitStatistics() throws Exception {
         for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
                 lab.a.hypervisor().inspector().lockstepStatistics().stream()
@@ -695,7 +724,7 @@ class RealPairTest {
         System.out.println("measured: " + lab.a.hypervisor().inspector().lockstepStatistics());
     }
 
-    /** The second notices a moment after the first. */
+    /** Waits for the secondary, which detects lockstep slightly later than the primary. */
     private void awaitSecondaryInLockstep() throws Exception {
         var runRight = lab.runRight(2);
         var startNanos = System.nanoTime();
@@ -718,7 +747,7 @@ class RealPairTest {
             lab.sync(lab.a, 1, lab.b, 2);
             memoryClient.awaitReplies(10);
             lab.a.hypervisor().pairs().onPeerSilent(lab.runRight(1));
-            // What was under way is answered yet.
+            // Requests that were already in flight may still get replies.
             Awaitility.await()
                     .atMost(TIMEOUT)
                     .until(() -> {
@@ -726,7 +755,7 @@ class RealPairTest {
                         Thread.sleep(2000);
                         return memoryClient.replyCount() == initialCount;
                     });
-            // The other one does not wait for the journal either.
+            // The secondary also leaves lockstep without waiting for the cluster's decision.
             lab.b.hypervisor().pairs().onPeerSilent(lab.runRight(2));
             Awaitility.await()
                     .atMost(TIMEOUT)
@@ -790,7 +819,10 @@ class RealPairTest {
         }
     }
 
-    /** Which has it, and goes on if the guest needs it. */
+    /**
+     * The secondary must be kept, because it has an intact copy of the sector and may have to take
+     * over.
+     */
     @Test
     void unreadableSectorOnPrimaryIsNotReportedAsPeerLoss() throws Exception {
         lab.start(lab.a, 1);

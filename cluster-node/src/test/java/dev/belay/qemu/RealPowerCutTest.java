@@ -31,8 +31,13 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Cuts a server's power while a guest writes in parallel, and compares the copies after the resync.
- * With {@code --deep}, a hundred times.
+ * Cuts a server's power while a guest writes to a mirrored disk, and checks that both disk copies
+ * are identical after the resync. The primary server runs the guest, and its peer stores the second
+ * copy.
+ *
+ * <p>The primary records writes in two alternating dirty bitmaps until the peer has flushed them. A
+ * flush counter on the peer reveals whether its storage was rolled back. With {@code --deep}, the
+ * tests cut the power five times as often.
  */
 @Tag("disks")
 @Timeout(1800)
@@ -79,7 +84,7 @@ class RealPowerCutTest {
     private void cutPower(QemuLab server, int epoch) throws IOException {
         lab.awaitWrites(primary, primaryEpoch, 50 + random.nextInt(600));
         var drive = new SimulatedDrive(server);
-        // First, so that no process reacts to its disk's end.
+        // Kill the processes first, so that none of them reacts to the disk failure.
         var processes = ReplicaCleaner.findProcessesUsing(server.settings.runDir());
         processes.forEach(process ->
                 ProcessHandle.of(process.pid()).ifPresent(ProcessHandle::destroyForcibly));
@@ -131,7 +136,8 @@ class RealPowerCutTest {
             primary = peer();
             primaryEpoch = ++peerEpoch;
             lab.start(primary, primaryEpoch);
-            // The writers start afterward, or they would overwrite what the cut left.
+            // Start the writers only after the comparison, or they would overwrite the differences
+            // caused by the cut.
             assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch)).startsWith("compared the disks");
             assertThat(
                             Files.mismatch(
@@ -159,7 +165,7 @@ class RealPowerCutTest {
                     .until(() -> !Arrays.equals(previous, Files.readAllBytes(flushCounterFile)));
         }
         cutPower(peer(), peerEpoch);
-        // In place, because a snapshot also keeps the inodes.
+        // Overwrite in place, because restoring a snapshot also keeps the inodes.
         for (var file : snapshot.entrySet()) {
             Files.write(
                     file.getKey(),
@@ -173,7 +179,10 @@ class RealPowerCutTest {
         assertThat(areCopiesIdentical()).isTrue();
     }
 
-    /** The control. A cut just after a flush loses nothing, so one of several must. */
+    /**
+     * Shows that the other tests can fail: without the bitmaps, a power cut must lose data. The
+     * test repeats the cut, because a cut just after a flush loses nothing.
+     */
     @Test
     void copiesDifferWhenBitmapsAreCleared() throws Exception {
         startPair(PairPurpose.MIRROR, false);

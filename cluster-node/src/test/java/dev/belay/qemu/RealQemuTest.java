@@ -36,13 +36,21 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Real guests, without hardware virtualisation. Needs root and the BELAY_* variables. */
+/**
+ * Tests the life cycle of real guests on a single server. Each start of a VM has a higher epoch
+ * number. QEMU and its storage daemon each have a watchdog process, which pauses or kills them when
+ * the server's lease (its permission to run VMs) expires. These tests need root and the BELAY_*
+ * environment variables.
+ */
 @Tag("failover")
 @Timeout(900)
 class RealQemuTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    /** As long as the guest lives by it, a machine that stalls for less ends no test. */
+    /**
+     * A lease for tests that wait for expiry. It is still long enough to survive a brief stall of
+     * the test machine.
+     */
     private static final Duration SHORT_LEASE = Duration.ofSeconds(4);
 
     private static final DiskSpec EMPTY_DISK =
@@ -105,7 +113,9 @@ class RealQemuTest {
         System.out.printf("measured: %s %d ms%n", label, (System.nanoTime() - startNanos) / 1_000_000);
     }
 
-    /** Its console's log is cut while it writes, and must not go on where it was. */
+    /**
+     * The log is truncated while QEMU has it open, so QEMU must not keep writing at its old offset.
+     */
     @Test
     void serialLogIsOpenedInAppendMode() throws Exception {
         startGuest("web");
@@ -219,7 +229,10 @@ class RealQemuTest {
         assertThat(lab.events).isEmpty();
     }
 
-    /** As on a virtual server that its host has paused. */
+    /**
+     * Simulates a server that is itself a VM and was paused by its host. Its clock stood still, so
+     * it can no longer trust its current lease.
+     */
     @Test
     void guestWaitsForNextLeaseAfterServerPause() throws Exception {
         useLease(TIMEOUT.multipliedBy(3));
@@ -228,7 +241,8 @@ class RealQemuTest {
         var statFile = Path.of("/proc/%d/stat".formatted(qemu("web", 1).pid()));
         lab.stopRenewing();
         hypervisor().replicas().pauseAll();
-        // Far earlier than its lease would have ended.
+        // The lease is much longer than this timeout, so lease expiry cannot be the cause of the
+        // pause.
         await().atMost(TIMEOUT).until(() -> Files.readString(statFile).contains(") T "));
 
         lab.resumeRenewing();
@@ -236,7 +250,7 @@ class RealQemuTest {
         assertThat(lab.bootId(1)).isEqualTo(bootId);
     }
 
-    /** Paused, it would keep the disk's lock, and could start nowhere. */
+    /** A paused guest would keep the disk's lock, so the VM could not start anywhere else. */
     @Test
     void guestWithSharedDiskIsKilledOnLeaseExpiry() throws Exception {
         var image = createSharedImage();
@@ -246,7 +260,7 @@ class RealQemuTest {
         lab.stopRenewing();
         var startNanos = System.nanoTime();
         var event = lab.nextEvent(TIMEOUT);
-        // Its storage daemon has the same lease, and may be the first to end.
+        // The storage daemon has the same lease and may exit first.
         if (event instanceof ReplicaEvent.DiskFailed) {
             event = lab.nextEvent(TIMEOUT);
         }
@@ -285,7 +299,8 @@ class RealQemuTest {
         assertThat(qemu("web", 1).isAlive()).isTrue();
         assertThatThrownBy(() -> lab.request(1, 7, "hello", Duration.ofSeconds(2)))
                 .isInstanceOf(IOException.class);
-        // The same guest speaks again with a new lease: it was the gate that silenced it.
+        // The guest replies again after a renewal, which shows that only the packet filter had
+        // blocked it.
         lab.resumeRenewing();
         assertThat(lab.awaitEcho(1)).contains("hello");
     }
@@ -302,14 +317,17 @@ class RealQemuTest {
         assertThat(statuses).hasSize(1);
         assertThat(statuses.getFirst().running()).isTrue();
         assertThat(statuses.getFirst().runRight()).isEqualTo(lab.runRight("web", 1));
-        // Longer than the lease: the new process renews it.
+        // Wait longer than the lease, to show that the restarted node renews it.
         Thread.sleep(SHORT_LEASE.toMillis() + 500);
         assertThat(lab.bootId(1)).isEqualTo(bootId);
         qemu("web", 1).destroyForcibly();
         assertThat(lab.nextEvent(TIMEOUT)).hasFieldOrPropertyWithValue("cause", Cause.DIED);
     }
 
-    /** Its leashes stop what it runs by while the node is away for longer than its lease. */
+    /**
+     * The watchdogs pause QEMU and the storage daemon if the node is down for longer than the
+     * lease.
+     */
     @Test
     void restartedNodeReattachesPausedGuestWithoutDiskFailure() throws Exception {
         useLease(SHORT_LEASE);
@@ -327,7 +345,7 @@ class RealQemuTest {
         lab.awaitEcho(1);
         assertThat(lab.bootId(1)).isEqualTo(bootId);
         assertThat(lab.events).isEmpty();
-        // Its disks are watched from here on.
+        // Check that the restarted node also monitors the storage daemon.
         process("web", 1, ReplicaFiles.Role.STORAGE, false).destroyForcibly();
         assertThat(lab.nextEvent(TIMEOUT)).isInstanceOf(ReplicaEvent.DiskFailed.class);
     }
@@ -341,7 +359,7 @@ class RealQemuTest {
         lab.nextEvent(TIMEOUT);
         await().atMost(TIMEOUT)
                 .until(() -> !Arrays.equals(Files.readAllBytes(files.manifest()), runningManifest));
-        // As if the node's JVM had died before it saw the end.
+        // Simulate a node that died before it recorded the exit.
         Files.write(files.manifest(), runningManifest);
         lab.reopen();
         var statuses = awaitResult(hypervisor().replicas().reattach());
@@ -458,7 +476,7 @@ class RealQemuTest {
                 .hasMessageContaining("in use by another server");
     }
 
-    /** As NFS does it for a minute and a half. */
+    /** NFS keeps a failed server's locks for 90 seconds. */
     @Test
     void startWaitsUntilFailedServerReleasesDiskLock() throws Exception {
         var image = createSharedImage();
@@ -522,7 +540,7 @@ class RealQemuTest {
     @Test
     void extendingLeaseDeadlineIsFast() throws Exception {
         startGuest("web", EMPTY_DISK);
-        // Whatever else this machine does, it lets a hundred pass at their own pace now and then.
+        // Retry, because other load on this machine can slow down any single batch.
         await().atMost(TIMEOUT)
                 .until(() -> {
                     var startNanos = System.nanoTime();

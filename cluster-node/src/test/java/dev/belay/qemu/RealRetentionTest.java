@@ -25,14 +25,17 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
 
-/** A revert must not be accepted while retention could still remove its source. */
+/**
+ * Checks that a backup counts as running until old backups have been pruned. Otherwise, the VM
+ * could be reverted to a backup that is about to be deleted.
+ */
 @Tag("backup")
 @Timeout(300)
 class RealRetentionTest {
     private static final DiskSpec DISK =
             new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 1);
 
-    /** Holds retention at the point where it logs a removal. */
+    /** Blocks the pruning thread when it logs the removal of a backup. */
     private static final class BlockingAppender extends AppenderBase<ILoggingEvent> {
         final CompletableFuture<Void> removalLogged = new CompletableFuture<>();
         final CompletableFuture<Void> mayProceed = new CompletableFuture<>();

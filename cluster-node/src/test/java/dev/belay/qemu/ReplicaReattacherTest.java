@@ -27,7 +27,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a new process of the node makes of what an earlier one left. Runs no QEMU. */
+/**
+ * Tests how a restarted node handles the VM instances (replicas) that its previous process left
+ * behind. These tests start no QEMU.
+ */
 @Timeout(300)
 class ReplicaReattacherTest {
     @TempDir
@@ -46,7 +49,6 @@ class ReplicaReattacherTest {
                 new VmName(vm), new Epoch(1), new ServerName("alpha"), new Incarnation(1));
     }
 
-    /** A start that an earlier process of the node did not finish. */
     private void simulateInterruptedStart(String vm, List<Path> overlays) throws IOException {
         var runRight = runRight(vm);
         var spec = VmSpec.of(runRight.vm(), 64).withPriority(1);
@@ -78,7 +80,7 @@ class ReplicaReattacherTest {
                     .extracting(ReplicaStatus::runRight)
                     .containsExactly(runRight("bad"));
 
-            // Its end is told once what is in the way is gone.
+            // The exit is reported once the obstacle has been removed.
             Files.delete(obstacle);
             var event = events.poll(30, TimeUnit.SECONDS);
             assertThat(event).hasFieldOrPropertyWithValue("cause", Cause.DIED);
@@ -106,7 +108,10 @@ class ReplicaReattacherTest {
                 .orElseThrow();
     }
 
-    /** Looking costs processor time that the leashes of what runs do not have. */
+    /**
+     * Checking the QEMU installation uses CPU time. That could delay lease renewal, so that
+     * watchdogs pause the running VMs.
+     */
     @Test
     void reattachDoesNotTriggerInstallationCheck() {
         try (var hypervisor = new QemuHypervisor(settings())) {

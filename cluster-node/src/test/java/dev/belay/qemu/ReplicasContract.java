@@ -30,14 +30,18 @@ import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /**
- * What {@link Replicas} promises on every hypervisor. It is a program, so that it can run on a
- * simulated host.
+ * Checks the guarantees that {@link Replicas} gives on every hypervisor. A replica is one instance
+ * of a VM, and each start has a higher epoch number. A server may run replicas only while it holds
+ * a lease. This class is a standalone program, so that it can run on a simulated host.
  */
 record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
     static final String PASSED = "The contract holds.";
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
-    /** The argument is {@code own}, {@code qemu} or {@code xen}. */
+    /**
+     * Runs the checks. The argument selects the hypervisor: {@code own} is the QEMU that Belay
+     * launches itself, while {@code qemu} and {@code xen} use libvirt.
+     */
     public static void main(String[] args) throws Exception {
         var lease = Duration.ofSeconds(args[0].equals("xen") ? 20 : 5);
         try (var lab = new QemuLab(lease)) {
@@ -74,7 +78,7 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
         boolean isXen = hypervisorType.equals("xen");
         var xenDir = System.getenv("BELAY_XEN");
         var device = isXen ? "xvda" : "vda";
-        // libvirt changes the owner of the files that it gives QEMU.
+        // Use copies, because libvirt changes the owner of the files that QEMU opens.
         var kernel =
                 isXen
                         ? Path.of(xenDir, "vmlinux")

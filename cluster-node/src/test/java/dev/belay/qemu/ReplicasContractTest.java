@@ -26,7 +26,7 @@ class ReplicasContractTest {
     @Test
     @Tag("libvirt")
     void contractHoldsOnLibvirt() throws IOException {
-        // The shell stays as PID 1, to collect the daemons that exit.
+        // The shell remains PID 1 of the new namespace, so that it reaps daemons that exit.
         run(
                 "qemu",
                 "unshare",
@@ -61,7 +61,8 @@ class ReplicasContractTest {
                                 hypervisor));
         builder.environment().put("CLASSPATH", System.getProperty("java.class.path"));
         var process = builder.start();
-        // A timeout cannot interrupt a read from a pipe.
+        // Kill the process if it hangs, because JUnit's timeout cannot interrupt a read from a
+        // pipe.
         CompletableFuture.delayedExecutor(30, TimeUnit.MINUTES).execute(process::destroyForcibly);
         assertThat(process.inputReader().lines().peek(System.out::println).toList())
                 .contains(ReplicasContract.PASSED);

@@ -9,8 +9,8 @@ import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One TCP connection that asks the guest something all the time, and knows what the answer must be:
- * the guest counts, so that anything lost, repeated or forgotten shows in the next answer.
+ * Sends requests to the guest continuously over one TCP connection. The guest numbers its replies,
+ * so the next reply reveals any request that was lost, repeated or rolled back.
  */
 final class SequenceCheckingClient implements AutoCloseable {
     private static final int TIMEOUT_MILLIS = 60_000;
@@ -25,7 +25,8 @@ final class SequenceCheckingClient implements AutoCloseable {
     private volatile long maxLatencyMillis;
 
     /**
-     * @param port 7: the guest's memory counts; 8: its disk counts
+     * Connects and starts sending.
+     * @param port 7 for a counter in the guest's memory, or 8 for a counter on its disk
      */
     SequenceCheckingClient(String host, int port) throws IOException {
         socket.connect(new InetSocketAddress(host, port), TIMEOUT_MILLIS);
@@ -64,7 +65,7 @@ final class SequenceCheckingClient implements AutoCloseable {
         }
     }
 
-    /** Until so many more were answered; fails when the connection does. */
+    /** Waits for this many further replies, and fails if the connection fails. */
     void awaitReplies(int count) throws InterruptedException {
         var targetCount = replyCount + count;
         while (replyCount < targetCount) {
@@ -73,7 +74,6 @@ final class SequenceCheckingClient implements AutoCloseable {
         }
     }
 
-    /** Fails when any answer was not as it must be. */
     void assertNoFailure() {
         var reason = failure;
         if (reason != null) {
@@ -81,14 +81,16 @@ final class SequenceCheckingClient implements AutoCloseable {
         }
     }
 
-    /** Since the last look. */
     long getAndResetMaxLatencyMillis() {
         var latency = maxLatencyMillis;
         maxLatencyMillis = 0;
         return latency;
     }
 
-    /** What the guest's own count must be: it may have counted before this connection. */
+    /**
+     * Returns the sequence number of the latest reply. It exceeds the reply count if the guest also
+     * counted requests from earlier connections.
+     */
     long lastSequenceNumber() {
         return firstSequenceNumber - 1 + replyCount;
     }

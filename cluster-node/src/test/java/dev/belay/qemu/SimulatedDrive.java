@@ -7,10 +7,14 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Puts a test server's disks on a drive with a volatile cache, built like the lab's CachedDrive.
+ * Stores a test server's VM disks on a simulated drive that can lose power or hang. The drive has a
+ * volatile write cache. It works like {@code CachedDrive} in the cluster tests.
  */
 record SimulatedDrive(QemuLab server) implements AutoCloseable {
-    /** The ioctl shuts down ext4 without writing anything. */
+    /**
+     * The {@code fail} function calls the ioctl {@code EXT4_IOC_SHUTDOWN}, which stops a file
+     * system without flushing it.
+     */
     private static final String SHELL_FUNCTIONS =
             """
             set -e; cd "$0"; PATH=$PATH:/usr/sbin
@@ -26,7 +30,7 @@ record SimulatedDrive(QemuLab server) implements AutoCloseable {
         return drive;
     }
 
-    /** Nothing becomes durable from here on, and all I/O fails. */
+    /** Simulates a power cut: no further data becomes durable, and all I/O fails. */
     void cutPower() {
         run("fail platter; fail data");
     }

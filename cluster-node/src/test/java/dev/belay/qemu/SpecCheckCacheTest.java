@@ -19,7 +19,6 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** When an image is looked into again by who asks all the time. */
 class SpecCheckCacheTest {
     @TempDir private Path directory;
 
@@ -53,6 +52,9 @@ class SpecCheckCacheTest {
                         .withPriority(0);
     }
 
+    /**
+     * Queries the cache after the given time, and returns the total number of cache misses so far.
+     */
     private int advanceClockAndQuery(Duration elapsed) {
         clock.addAndGet(elapsed.toNanos());
         assertThat(cache.problems(spec)).isEqualTo(problems);

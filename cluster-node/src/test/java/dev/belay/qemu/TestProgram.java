@@ -8,17 +8,16 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Programs that tests make, and run at once. Another process writes them: whatever this one starts
- * beside that would have the file open for a moment, and Linux runs none that somebody may write.
+ * Creates executables that a test can run immediately. Linux refuses to execute a file that is open
+ * for writing (ETXTBSY). If this JVM wrote the file, a concurrently forked child could inherit the
+ * open descriptor, so a separate process writes it instead.
  */
 public final class TestProgram {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     private TestProgram() {}
 
-    /**
-     * @return the file, which anybody may run
-     */
+    /** Writes a script that all users may execute, and returns its path. */
     public static Path write(Path file, String script) {
         run(script, "sh", "-c", "cat >\"$0\" && chmod 755 \"$0\"", file.toString());
         return file;

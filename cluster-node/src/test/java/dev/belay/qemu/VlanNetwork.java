@@ -15,8 +15,9 @@ import java.util.Map;
 import java.util.concurrent.ThreadFactory;
 
 /**
- * A switch behind the uplink of a {@link PairLab}'s bridge, with the test's client on one VLAN, and
- * another server in a network namespace that can lend its uplink.
+ * Connects a test server's bridge to a simulated switch, and puts the test client on a VLAN of that
+ * switch. If the uplink (the bridge's link to the switch) fails, a second server in a network
+ * namespace can carry the guests' traffic.
  */
 final class VlanNetwork implements AutoCloseable {
     static final int VLAN = 20;

@@ -29,7 +29,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
-/** Machines become nodes, or hear why not; what they have then is what a node starts with. */
+/**
+ * Tests the commands that create or join a cluster, and verifies that a node can load the resulting
+ * files.
+ */
 class JoinCommandTest {
     private final TestNode node = new TestNode();
     private final FakeCluster cluster = node.cluster;
@@ -89,7 +92,7 @@ class JoinCommandTest {
         assertThat(join(bravoConfig, token, "--name", "bravo", "--address", "10.0.0.12")).isZero();
     }
 
-    /** The answer got lost: the machine knows of nothing, and asks again. */
+    /** Simulates a retry after a lost response. */
     @Test
     void joinIsIdempotentForSameTokenAndName() throws IOException {
         var token = issueToken();
@@ -202,7 +205,7 @@ class JoinCommandTest {
         assertThat(directory.resolve("delta/cluster.json")).doesNotExist();
     }
 
-    /** Whatever this machine's kernel could do. */
+    /** The result does not depend on whether this machine supports WireGuard. */
     @Test
     void disablesEncryptionForIpv6OrOnRequest() throws IOException {
         var ipv6Config = writeConfig("ipv6");

@@ -27,7 +27,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The same specification as editors save it, as people type it and as other programs write it. */
+/**
+ * Verifies that the parser produces the same VM specification regardless of the input's encoding
+ * and notation.
+ */
 class SpecInputFormatsTest {
     private static final String YAML =
             """
@@ -157,7 +160,10 @@ class SpecInputFormatsTest {
         assertThat(spec.disks()).extracting(DiskSpec::sizeMiB).containsExactly(64, 64, 1);
     }
 
-    /** What to put in the place of {@code cpus: 2}, and what is told. */
+    /**
+     * The first column replaces the line {@code cpus: 2}, with uppercase placeholders for special
+     * characters. The second is the expected error.
+     */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',

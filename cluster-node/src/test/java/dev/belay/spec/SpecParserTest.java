@@ -183,7 +183,8 @@ class SpecParserTest {
     }
 
     /**
-     * Each line: what is put over or into a specification that is right; the field; what is told.
+     * The columns are an invalid line, the field to be reported, and the expected error. The line
+     * is merged into a valid specification.
      */
     @ParameterizedTest
     @CsvSource(

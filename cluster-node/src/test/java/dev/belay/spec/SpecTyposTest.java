@@ -13,12 +13,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Files with the slips that people make, and files that were never meant for Belay. */
+/** Tests the error messages for common typos, and for files that belong to other products. */
 class SpecTyposTest {
     private static final String DISKS = "disks: [{name: root, kind: mirrored, sizeMiB: 64}]\n";
     private static final String BASE_SPEC = "name: web\nmemoryMiB: 64\n";
 
-    /** All that is told about a text that is wrong. */
     private static String errorText(String text) {
         return switch (SpecParser.parse(text, Syntax.YAML)) {
             case Malformed(var reason) -> reason;
@@ -30,7 +29,7 @@ class SpecTyposTest {
         };
     }
 
-    /** Each line: a file whose line ends are written as ;, and what names its slip. */
+    /** In the first column, a semicolon stands for a line break. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -69,7 +68,6 @@ class SpecTyposTest {
                 .contains("> instead of |");
     }
 
-    /** Each line: what is added to a VM with a disk, and a hint that can be followed. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -127,7 +125,7 @@ class SpecTyposTest {
         assertThat(errorText(content.replace(';', '\n'))).contains(expectedMessage);
     }
 
-    /** Joiners belong to the spelling of Persian, and to some emoji. */
+    /** Persian spelling and some emoji require zero-width joiners or non-joiners. */
     @ParameterizedTest
     @ValueSource(
             strings = {

@@ -40,7 +40,7 @@ class SelfSignedCertificateTest {
                 .isEqualTo("rw-------");
     }
 
-    /** Programs on other machines name it as the one to trust. */
+    /** Clients on other machines use the PEM file as their trusted certificate. */
     @Test
     void exportsCertificateAsPemWithoutKey() throws IOException, CertificateException {
         var fingerprint = fingerprintAfter(Duration.ZERO);

@@ -21,7 +21,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** One node's end of the tunnel, with a kernel that is played. */
+/**
+ * Tests one node's end of the WireGuard tunnel, using fake system tools. The tunnel's plan is a
+ * file that lists the peers and says whether the unencrypted ports are closed.
+ */
 class LocalTunnelTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
@@ -32,10 +35,10 @@ class LocalTunnelTest {
 
     @TempDir private Path directory;
 
-    /** What the kernel was told and asked. */
+    /** The commands that the tunnel ran, each followed by its input. */
     private final List<String> commands = new ArrayList<>();
 
-    /** The device by which the kernel says that packets to the other node go. */
+    /** The device that the fake {@code ip route get} reports for the peer. */
     private String routeDevice = "belay0";
 
     private boolean arePortsClosed;
@@ -85,14 +88,17 @@ class LocalTunnelTest {
         return new EncryptionState(9, true, false, keys, renewals);
     }
 
-    /** The kernel gives whoever connects, or wants any port, only higher ones. */
+    /**
+     * Finds a free port below the ephemeral range, so that the kernel cannot assign it to another
+     * socket.
+     */
     private static int freePort() {
         while (true) {
             int port = ThreadLocalRandom.current().nextInt(15_000, 32_000);
             try (var _ = new ServerSocket(port, 1, InetAddress.getByName(LOCAL_ADDRESS))) {
                 return port;
             } catch (IOException _) {
-                // Somebody has it.
+                // The port is in use.
             }
         }
     }
@@ -101,7 +107,7 @@ class LocalTunnelTest {
         return commands.stream().filter(command -> command.startsWith("wg syncconf")).count();
     }
 
-    /** As systemd-networkd does with the rules of others when it starts. */
+    /** When systemd-networkd starts, it removes the routing rules of other programs. */
     @Test
     void reconfiguresTunnelWhenRouteIsRemoved() throws IOException {
         writePlan(true);
@@ -120,7 +126,10 @@ class LocalTunnelTest {
         assertThat(configureCount()).isEqualTo(2);
     }
 
-    /** A rule of the administrator's may lead all packets by the wire, the trial's too. */
+    /**
+     * An administrator's routing rule may send all packets, including the probe, over the physical
+     * network.
+     */
     @Test
     void ignoresProbeReplyThatBypassesTunnel() throws IOException {
         writePlan(false);
@@ -139,7 +148,10 @@ class LocalTunnelTest {
         }
     }
 
-    /** Whoever is off for a moment has not read it, and would not hear this node any more. */
+    /**
+     * A peer that is down cannot read this node's next key, and would reject its traffic after the
+     * rotation. In the first loop, the peer is down in every tenth step.
+     */
     @Test
     void rotatesKeyOnlyAfterPeersHadTimeToReadNextKey() throws IOException {
         writePlan(true);
@@ -163,7 +175,7 @@ class LocalTunnelTest {
                 .isEqualTo(initialKey.flatMap(NodeKey::nextKey));
     }
 
-    /** Its data folder was emptied, say, and the machine did not boot since. */
+    /** A tunnel is left over if the data directory is wiped without a reboot. */
     @Test
     void removesLeftoverTunnelWhenNoPlanExists() {
         arePortsClosed = true;

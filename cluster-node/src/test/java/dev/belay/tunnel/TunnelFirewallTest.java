@@ -16,7 +16,7 @@ class TunnelFirewallTest {
                     7359,
                     new TreeSet<>(List.of(7350, 7360)));
 
-    /** The rules that nft got. It stands for the kernel, too. */
+    /** The rule sets passed to the fake nft. */
     private final List<String> submittedRules = new ArrayList<>();
 
     private boolean areRulesInstalled;
@@ -57,7 +57,7 @@ class TunnelFirewallTest {
         assertThat(firewall.arePortsClosed()).isFalse();
     }
 
-    /** The node's process was updated, say, and the kernel has the rules of the one before. */
+    /** The kernel keeps the rules when the node restarts, for example during an update. */
     @Test
     void detectsPortsClosedByPreviousProcess() {
         firewall().closePorts();
@@ -82,7 +82,7 @@ class TunnelFirewallTest {
         assertThat(submittedRules.getLast()).contains("10.0.0.12");
     }
 
-    /** Whoever finds them closed did not close them itself: that process died before it opened. */
+    /** The process that closed the ports terminated before it could reopen them. */
     @Test
     void retriesOpeningPortsUntilSuccessful() {
         firewall().closePorts();

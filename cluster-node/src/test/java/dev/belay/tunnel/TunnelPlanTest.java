@@ -14,6 +14,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** A plan lists a node's WireGuard peers and says whether its unencrypted ports are closed. */
 class TunnelPlanTest {
     private static final ServerName BRAVO = new ServerName("bravo");
     private static final ServerName CHARLIE = new ServerName("charlie");
@@ -52,7 +53,7 @@ class TunnelPlanTest {
         var sendingPlan = receiveOnlyPlan.advance(state, PEERS, List.of(key(BRAVO)));
         assertThat(sendingPlan.peers()).containsExactly(peer(BRAVO, true), peer(CHARLIE, false));
 
-        // It does not go back when a peer is silent for a while.
+        // A peer that temporarily stops replying does not cause a fallback to plaintext.
         assertThat(sendingPlan.advance(state, PEERS, List.of())).isEqualTo(sendingPlan);
     }
 
@@ -71,7 +72,10 @@ class TunnelPlanTest {
                         new TunnelPlan(9, List.of(peer(BRAVO, true), peer(CHARLIE, true)), true));
     }
 
-    /** Whoever joins before the journal has the founder's wish does not know it. */
+    /**
+     * A second node may join before the request for encryption is committed. That node still sends
+     * plaintext.
+     */
     @Test
     void firstNodeKeepsPortsOpenUntilAllNodesEncrypt() {
         var encryptionRequested = new EncryptionState(1, true, false, List.of(), List.of());
@@ -103,7 +107,7 @@ class TunnelPlanTest {
                         List.of(nodeKey(BRAVO, true, false), nodeKey(CHARLIE, true, false)),
                         List.of());
         var plaintextPlan = portsOpenPlan.advance(allPeersOpen, PEERS, List.of());
-        // It still hears those who speak by the tunnel.
+        // The node still accepts encrypted traffic from its peers.
         assertThat(plaintextPlan.peers()).hasSize(2).noneMatch(TunnelPeer::sendEncrypted);
 
         var encryptionOff =
@@ -130,7 +134,10 @@ class TunnelPlanTest {
                 .containsExactly(peer(BRAVO, true));
     }
 
-    /** Raft may still need its vote; but a new node on the same machine has its address. */
+    /**
+     * A removed peer is kept because Raft may still need its vote. It is dropped when a new node
+     * takes over its address.
+     */
     @Test
     void tracksRemovedPeerUntilItsAddressIsReused() {
         var delta = new ServerName("delta");
@@ -176,7 +183,7 @@ class TunnelPlanTest {
                 .isEqualTo(new TunnelPlan(2, joinPlan.peers(), true));
     }
 
-    /** In that moment the journal still has the old one. */
+    /** The peer starts using its next key before the cluster state lists that key as current. */
     @Test
     void switchesToNextKeyOncePeerUsesIt() {
         var nextKey = "N".repeat(43) + "=";

@@ -4,7 +4,7 @@ import dev.belay.node.LocalKvm;
 import java.util.Optional;
 import picocli.CommandLine.Option;
 
-/** The option {@code --accel} of the commands that start a lab. */
+/** The {@code --accel} option, which selects QEMU's accelerator when a {@link Lab} starts. */
 final class AccelOption {
     @Option(
             names = "--accel",

@@ -12,8 +12,8 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
- * How busy other programs keep this machine. Guests and nodes that do not get the processor look
- * like broken ones, so whoever sees a failure should know of this first.
+ * Measures the CPU load from other programs. Guests and nodes that are starved of CPU appear
+ * broken, so the user is warned of a high load.
  */
 final class BackgroundLoad {
     private static final Path PROC_STAT = Path.of("/proc/stat");
@@ -22,14 +22,15 @@ final class BackgroundLoad {
     private static final int IDLE_COLUMN = 3;
     private static final int IOWAIT_COLUMN = 4;
 
-    /** The columns after that one repeat what guests used, which is in the others, too. */
+    /**
+     * The last column to count. Later columns hold guest time, which the earlier columns already
+     * include.
+     */
     private static final int STEAL_COLUMN = 7;
 
     /**
-     * Processor time since the machine started, in ticks.
-     *
-     * @param total of all processors, idle or not
-     * @param busy of these, what was used, also by other machines on the same host
+     * CPU time since boot, summed over all processors.
+     * @param busy the non-idle ticks, including those stolen by a hypervisor
      */
     record Ticks(long total, long busy) {
         static Ticks of(String stat) {
@@ -40,7 +41,7 @@ final class BackgroundLoad {
             return new Ticks(total, total - columns[IDLE_COLUMN] - columns[IOWAIT_COLUMN]);
         }
 
-        /** The part of all processors that was busy since then, from 0 to 1. */
+        /** Returns the CPU utilization since an earlier sample, from 0 to 1. */
         double utilizationSince(Ticks before) {
             return (double) (busy - before.busy) / Math.max(1, total - before.total);
         }
@@ -49,10 +50,8 @@ final class BackgroundLoad {
     private BackgroundLoad() {}
 
     /**
-     * Takes a second.
-     *
-     * @param ownPids processes that do not count
-     * @return a sentence for people, if it is much
+     * Samples the CPU load for one second, and returns a warning if the load is high.
+     * @param ownPids the processes to exclude
      */
     static Optional<String> warningIfHigh(Set<Long> ownPids) {
         int processors = Runtime.getRuntime().availableProcessors();
@@ -65,9 +64,6 @@ final class BackgroundLoad {
         return warningFor(readTicks().utilizationSince(before) * processors - ownLoad, processors);
     }
 
-    /**
-     * @param busyCpus how many processors other programs use
-     */
     static Optional<String> warningFor(double busyCpus, int processors) {
         return busyCpus < WARNING_THRESHOLD * processors
                 ? Optional.empty()

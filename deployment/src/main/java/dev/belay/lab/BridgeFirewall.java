@@ -4,8 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Docker has iptables drop what this machine's bridges forward, from the moment that it starts. A
- * lab's own bridge is let through, whether Docker is there yet or not.
+ * Allows forwarding on a lab's bridge. Docker configures iptables to drop bridged traffic and may
+ * start at any time, so the rule is added even if Docker is not running.
  */
 final class BridgeFirewall {
     private static final String IPTABLES = "iptables";
@@ -22,11 +22,12 @@ final class BridgeFirewall {
 
     private static void changeRule(String operation, String bridge) {
         if (!Shell.isInstalled(IPTABLES)) {
-            return; // Then nobody filters with it either.
+            return; // Without iptables, nothing blocks forwarding.
         }
         var command = new ArrayList<>(List.of(IPTABLES, "--wait", "10", operation, "FORWARD"));
         command.addAll(List.of("-i", bridge, "-o", bridge, "-j", "ACCEPT"));
-        // This fails where the kernel lacks such filters, and where there is nothing to delete.
+        // Ignore failures: the kernel may lack iptables support, or the rule may already be
+        // deleted.
         Shell.tryRun("", command.toArray(String[]::new));
     }
 }

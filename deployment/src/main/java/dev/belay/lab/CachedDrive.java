@@ -10,16 +10,15 @@ import java.util.Optional;
 /**
  * A file system on a simulated drive with a volatile write cache.
  *
- * <p>The drive is a file, {@code disk.img}, whose dirty pages are the cache: a flush of its loop
- * device writes them out. That file lies in a second file system, so shutting that one down drops
- * exactly what was not flushed, including overwrites that bypassed the page cache above.
- *
- * @param backingImage holds the second file system
- * @param backingMountPoint where the second file system is mounted
+ * <p>The drive is a loop device over {@code disk.img}, a file in a separate backing file system.
+ * The file's dirty pages act as the write cache, and flushing the loop device writes them out. A
+ * forced shutdown of the backing file system therefore drops exactly the unflushed writes,
+ * including writes that used direct I/O.
+ * @param backingImage the image file of the backing file system
  * @param mountPoint where the drive's own file system is mounted
  */
 record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
-    /** From this exit code on, e2fsck could not repair everything. */
+    /** The lowest e2fsck exit code that indicates remaining errors. */
     private static final int FSCK_UNCORRECTED = 4;
 
     private static final Duration DETACH_TIMEOUT = Duration.ofSeconds(3);
@@ -29,12 +28,13 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
     }
 
     /**
-     * @param contents an ext4 image, which is moved; empty for a blank drive
+     * Creates and mounts the drive.
+     * @param contents an ext4 image to move into place, or empty for a blank drive
      */
     void create(Optional<Path> contents) throws IOException {
         Files.createDirectories(backingMountPoint);
         Files.createDirectories(mountPoint);
-        // Leaves space for a copy during a repair.
+        // A repair may copy the disk image, so leave space for two images.
         format(backingImage, "160G");
         mountBackingFileSystem();
         contents.ifPresentOrElse(
@@ -44,7 +44,10 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
         mountDisk();
     }
 
-    /** Few inodes, because their tables are written in the background. */
+    /**
+     * Creates an ext4 image with few inodes, to limit the background writes that initialize the
+     * inode tables.
+     */
     private static void format(Path file, String size) {
         Shell.run("truncate", "--size", size, file.toString());
         Shell.run(
@@ -61,7 +64,7 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
                 file.toString());
     }
 
-    /** The real machine keeps its power, so flushes need not reach its disk. */
+    /** Mounts without barriers: the host never loses power, so flushes need not reach its disk. */
     private void mountBackingFileSystem() {
         Shell.run(
                 "mount",
@@ -69,7 +72,8 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
                 "loop,discard,nobarrier,noinit_itable",
                 backingImage.toString(),
                 backingMountPoint.toString());
-        // Avoids a second cache. Not every file system supports it.
+        // Direct I/O avoids double caching. Ignore failures, because not every file system supports
+        // it.
         Shell.tryRun(
                 "",
                 "losetup",
@@ -82,7 +86,7 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
         Shell.run("mount", "-o", "loop,discard,noinit_itable", diskImage().toString(), mountPoint.toString());
     }
 
-    /** Drops all unflushed writes, and mounts what is left. */
+    /** Drops all unflushed writes and remounts the drive. */
     void cutPower() {
         FileSystemShutdown.shutDown(backingMountPoint);
         FileSystemShutdown.shutDown(mountPoint);
@@ -92,7 +96,6 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
         mountDisk();
     }
 
-    /** Repairs the file system after it has failed. */
     void repair() {
         Shell.tryRun("", "umount", "--lazy", mountPoint.toString());
         detachLoopDevice(diskImage(), Duration.ZERO);
@@ -111,7 +114,8 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
     }
 
     /**
-     * While a process has a file open, mounting the same image would return the failed file system.
+     * Waits for the image's loop device to be released. On timeout, replaces the image with a copy,
+     * because mounting the original would reuse the loop device and its failed file system.
      */
     private static void detachLoopDevice(Path file, Duration timeout) {
         if (!Await.until(

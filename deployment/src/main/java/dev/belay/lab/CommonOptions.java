@@ -10,7 +10,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** What all subcommands take. */
+/** The options and output helpers that all {@code belay lab} subcommands share. */
 final class CommonOptions {
     static final String DEFAULT_LAB_NAME = "lab";
 
@@ -41,6 +41,7 @@ final class CommonOptions {
         return LabStore.JSON.createObjectNode();
     }
 
+    /** Prints the JSON or the text, depending on {@code --json}, and returns exit code 0. */
     int print(JsonNode json, String text) {
         try {
             out().println(this.jsonOutput ? LabStore.JSON.writeValueAsString(json) : text);
@@ -51,12 +52,10 @@ final class CommonOptions {
         }
     }
 
-    /** The usual outcome of a fault: what was done to which node. */
     int printAction(String node, String action, String text) {
         return print(newJsonObject().put("name", labName).put("node", node).put("action", action), text);
     }
 
-    /** What a fault did, and when. */
     int printAction(String node, String action, String text, Instant killedAt) {
         return print(
                 newJsonObject().put("name", labName)
@@ -66,7 +65,6 @@ final class CommonOptions {
                 text + " at " + killedAt);
     }
 
-    /** The node that a subcommand is about. */
     static final class NodeArgument {
         @Parameters(paramLabel = "NODE", description = "Node name, as shown by `belay lab status`.")
         String name = "";

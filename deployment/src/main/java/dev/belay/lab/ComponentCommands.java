@@ -6,7 +6,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Breaking single parts of a lab's nodes, and mending them. */
+/**
+ * The {@code belay lab} subcommands that break and repair a node's disk or its uplink to the client
+ * network.
+ */
 final class ComponentCommands {
     private ComponentCommands() {}
 

@@ -5,28 +5,27 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * How one part of a lab's node fails while the rest goes on. Each is done below the node, so that
- * it meets what a real one would meet.
+ * A failure of one component of a lab node. Faults are injected in the kernel, so the node sees the
+ * same errors as on real hardware.
  */
 public enum ComponentFault {
-    /** Whatever is read or written fails at once. */
+    /** Every read and write fails immediately. */
     DISK_ERROR(Component.DISK, "error"),
-    /** All writes wait. What is there can still be read. */
+    /** Writes block, but reads still succeed. */
     DISK_HANG(Component.DISK, "hang"),
-    /** There is no room for anything new; what has its place can be written over. */
+    /** New blocks cannot be allocated, but existing blocks can be overwritten. */
     DISK_FULL(Component.DISK, "full"),
-    /** The kernel has found the file system damaged, and lets nobody write. */
+    /** The kernel has detected corruption and made the file system read-only. */
     DISK_READ_ONLY(Component.DISK, "read-only"),
-    /** The node's end of the cable has no carrier. */
+    /** The node's interface has no carrier. */
     UPLINK_CARRIER(Component.UPLINK, "carrier"),
-    /** The carrier is there, but nothing gets through, either way. */
+    /** The link has a carrier, but drops all packets in both directions. */
     UPLINK_SILENT(Component.UPLINK, "silent");
 
-    /** What can fail by itself. */
     public enum Component {
-        /** The disk of the server's VMs; the node's own data are on another one. */
+        /** The disk that holds the server's VMs. The node's own data is on a separate disk. */
         DISK("disk"),
-        /** The cable to the clients' network. */
+        /** The link to the client network. */
         UPLINK("uplink");
 
         private final String label;
@@ -52,12 +51,14 @@ public enum ComponentFault {
         return component;
     }
 
-    /** How the part fails, in a word. */
     public String mode() {
         return mode;
     }
 
-    /** The fault of this part that the user names, or else its usual one. */
+    /**
+     * Returns the component's fault with the given mode. An empty mode selects the first fault
+     * declared for the component.
+     */
     static ComponentFault of(Component component, Optional<String> mode) {
         var faults = Arrays.stream(values()).filter(fault -> fault.component == component).toList();
         return mode.isEmpty()

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
-/** Breaks single parts of a lab's nodes, and mends them. */
+/** Breaks and repairs the disks and network uplinks of the nodes in a {@link Lab}. */
 final class ComponentFaultInjector {
     private final LabHandle lab;
     private final LabDisks disks;
@@ -17,9 +17,7 @@ final class ComponentFaultInjector {
         this.disks = lab.disks();
     }
 
-    /**
-     * @return just before it fails
-     */
+    /** Injects a fault, and returns the time just before it took effect. */
     Instant fail(String node, ComponentFault fault) {
         lab.requirePoweredOn(node);
         var markers = lab.faultMarkers(node);
@@ -43,7 +41,7 @@ final class ComponentFaultInjector {
         try {
             inject(node, fault);
         } catch (LabException e) {
-            // Whoever hears that it failed will not mend it.
+            // Roll back, because the caller will not repair a fault whose injection failed.
             repair(node, List.of(fault.component()));
             throw e;
         }
@@ -61,9 +59,7 @@ final class ComponentFaultInjector {
         }
     }
 
-    /**
-     * @return what was broken
-     */
+    /** Repairs the given components, and returns the faults that they had. */
     List<ComponentFault> repair(String node, List<Component> components) {
         var markers = lab.faultMarkers(lab.state().node(node).name());
         var repaired = new ArrayList<ComponentFault>();
@@ -93,7 +89,7 @@ final class ComponentFaultInjector {
         return new LabNetwork(lab.state());
     }
 
-    /** Lets a disk that hangs answer, as whoever waits for it cannot die before. */
+    /** Thaws the disk, because processes that are blocked on it cannot exit. */
     void thawHungDisk(String node) {
         if (lab.faultMarkers(node).activeFaults().contains(ComponentFault.DISK_HANG)) {
             disks.thaw(node);
@@ -101,7 +97,7 @@ final class ComponentFaultInjector {
     }
 
     /**
-     * Drops the unflushed writes on the node's VM disk, unless that has failed and must stay so.
+     * Skips a disk that has failed or is read-only, because remounting it would clear the fault.
      */
     void dropUnflushedWrites(String node) {
         var markers = lab.faultMarkers(node);
@@ -116,7 +112,7 @@ final class ComponentFaultInjector {
         }
     }
 
-    /** Breaks again what was broken before the power cut, and what that has mended. */
+    /** Injects faults again if simulating the power cut removed them as a side effect. */
     void reinjectAfterPowerCut(String node) {
         var markers = lab.faultMarkers(node);
         for (var component : Component.values()) {

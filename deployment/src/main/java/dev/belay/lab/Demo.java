@@ -20,9 +20,9 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * {@code belay demo}: a server dies with a VM on it, and the VM comes back on the other one. Then
- * one dies with a VM that runs on two servers, and nobody notices. All this is told line by line,
- * on a terminal as in a log.
+ * Implements {@code belay demo}, which shows three scenarios in a temporary local cluster ({@link
+ * Lab}). First, a VM restarts after a power cut. Then a lockstep VM, which runs on two servers at
+ * once, survives power cuts. Finally, a VM survives a disk failure.
  */
 @Command(
         name = "demo",
@@ -34,7 +34,10 @@ import picocli.CommandLine.Option;
 public final class Demo implements Callable<Integer> {
     private static final String VM = "demo";
 
-    /** The demo cuts the same server's power three times within a minute, and goes on using it. */
+    /**
+     * The demo powers off one server three times in a minute. By default, Belay would quarantine
+     * such an unreliable server.
+     */
     private static final String NO_QUARANTINE = "belay.calm.cool-down = 1s";
 
     private static final Duration GUEST_TIMEOUT = Duration.ofSeconds(90);
@@ -93,7 +96,10 @@ public final class Demo implements Callable<Integer> {
         return 0;
     }
 
-    /** Removes the lab once, whether the demo succeeds, fails or is ended with Ctrl-C. */
+    /**
+     * Removes the lab unless {@code --keep} was given. Only the first call has an effect, because
+     * the shutdown hook calls this method too.
+     */
     private void cleanUp() {
         if (skipCleanup.compareAndSet(false, true)) {
             ownedLab().ifPresent(lab -> {
@@ -111,7 +117,7 @@ public final class Demo implements Callable<Integer> {
         }
     }
 
-    /** Prints the end of each node's log, as the logs go with the lab. */
+    /** Prints the end of each node's log, because the logs are deleted with the lab. */
     private void printDiagnostics() {
         var lab = ownedLab();
         if (lab.isEmpty()) {
@@ -139,7 +145,7 @@ public final class Demo implements Callable<Integer> {
     }
 
     /**
-     * The demo's own lab. One of the same name may be somebody else's, who is not to be disturbed.
+     * Returns the lab only if this process started it. Another user's lab may have the same name.
      */
     private Optional<Lab> ownedLab() {
         return Lab.ownedByThisProcess(labName, LabStore.defaultHome());
@@ -254,7 +260,6 @@ public final class Demo implements Callable<Integer> {
         return qemus.getFirst();
     }
 
-    // --- the failover as Belay itself reports it ---
 
     private void printTimeline(Lab lab, Instant killedAt) {
         var report = latestFailoverReport(lab);
@@ -290,7 +295,7 @@ public final class Demo implements Callable<Integer> {
                         .stripTrailing());
     }
 
-    /** The newest failover. Its report may be written a moment after the guest is back. */
+    /** Polls for the report, which may appear only after the guest responds again. */
     private static Optional<JsonNode> latestFailoverReport(Lab lab) {
         var deadline = TimeMark.after(REPORT_TIMEOUT);
         do {
@@ -303,7 +308,7 @@ public final class Demo implements Callable<Integer> {
         return Optional.empty();
     }
 
-    /** A time in ISO 8601 or in milliseconds. */
+    /** Parses an ISO 8601 time or epoch milliseconds. */
     static Optional<Instant> parseInstant(JsonNode value) {
         if (value.isNumber()) {
             return Optional.of(Instant.ofEpochMilli(value.asLong()));
@@ -315,7 +320,6 @@ public final class Demo implements Callable<Integer> {
         }
     }
 
-    // --- small things ---
 
     private static void await(
             String description, Duration timeout, java.util.function.BooleanSupplier condition) {

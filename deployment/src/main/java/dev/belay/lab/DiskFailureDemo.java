@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
-/** In the demo, a disk fails under a VM that does not notice. */
+/** The third part of {@link Demo}: a VM keeps running when its server's disk fails. */
 record DiskFailureDemo(Lab lab, Consumer<String> output) {
     private static final String VM = "db";
     private static final Duration TIMEOUT = Duration.ofSeconds(120);

@@ -10,8 +10,8 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * Uses a guest as a client does: sends a line every 50 ms, expects it back with its number on the
- * connection in front, and connects again when that fails. Notes when replies came.
+ * Measures a guest's downtime. The client sends a line to the guest's echo service every 50 ms,
+ * reconnects after errors, and records when replies arrive.
  */
 public final class EchoClient implements AutoCloseable {
     private static final int PORT = 7;
@@ -37,11 +37,11 @@ public final class EchoClient implements AutoCloseable {
     }
 
     /**
-     * What was seen so far.
-     *
-     * @param wrongReplies replies that were not the line sent
-     * @param firstReplyAfterFault the first reply on a connection made after {@link #faultAt}
-     * @param lastReplyBeforeFault the last reply on an earlier one
+     * The results so far.
+     * @param lastReplyBeforeFault the time of the last reply on a connection that was opened before
+     * the fault
+     * @param firstReplyAfterFault the time of the first reply on a connection that was opened after
+     * the fault
      */
     public record Stats(
             long replies,
@@ -54,7 +54,6 @@ public final class EchoClient implements AutoCloseable {
         thread.start();
     }
 
-    /** From now on the first reply on a new connection is looked for. */
     public synchronized void markFault(Instant at) {
         faultAt = Optional.of(at);
     }
@@ -102,7 +101,7 @@ public final class EchoClient implements AutoCloseable {
                 Thread.sleep(INTERVAL_MILLIS);
             }
         } catch (IOException e) {
-            // Nobody is there at the moment, and that is what is measured.
+            // Expected while the guest is down.
         } catch (InterruptedException e) {
             closed = true;
         }
@@ -113,7 +112,8 @@ public final class EchoClient implements AutoCloseable {
         replies++;
         wrongReplies += isCorrect ? 0 : 1;
         connections += isNewConnection ? 1 : 0;
-        // A reply that was still on its way when the power went is not the new guest's.
+        // Compare the connection time, not the reply time: a reply from before the fault may arrive
+        // late.
         var isAfterFault = faultAt.isPresent() && connectedAt.isAfter(faultAt.get());
         if (isAfterFault && firstReplyAfterFault.isEmpty()) {
             firstReplyAfterFault = Optional.of(now);

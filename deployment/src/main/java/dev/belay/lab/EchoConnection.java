@@ -8,8 +8,8 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Lines to the test guest's port 7, which repeats each with its number on that connection. So a
- * lost reply and a repeated one show.
+ * A connection to the test guest's echo service. The guest prefixes each line with a per-connection
+ * sequence number, which reveals lost and duplicate replies.
  */
 final class EchoConnection implements GuestConnection {
     static final int PORT = 7;

@@ -8,11 +8,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** What can be done to a lab's nodes. */
+/** The {@code belay lab} subcommands that inject faults into nodes. */
 final class FaultCommands {
     private FaultCommands() {}
 
-    /** A command that acts on one node of a lab. */
     abstract static class NodeFaultCommand implements Callable<Integer> {
         @Mixin CommonOptions common = new CommonOptions();
         @Mixin CommonOptions.NodeArgument node = new CommonOptions.NodeArgument();

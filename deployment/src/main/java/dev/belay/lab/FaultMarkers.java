@@ -12,8 +12,8 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Notes which parts of a node are broken, each in a file of the node's folder: a power cut mends
- * none.
+ * Records each broken component of a {@link Lab} node as a file in the node's directory, so that
+ * faults persist across a simulated power cut.
  */
 record FaultMarkers(Path directory) {
     private static final Map<Path, Object> LOCKS = new ConcurrentHashMap<>();
@@ -23,8 +23,8 @@ record FaultMarkers(Path directory) {
     }
 
     /**
-     * A thread holds this while it breaks or mends the part. Two that mend one disk at once would
-     * check and mount it under each other's hands.
+     * Returns the lock to hold while breaking or repairing the component. Concurrent repairs would
+     * otherwise check and mount the same disk at once.
      */
     Object lockFor(Component component) {
         return LOCKS.computeIfAbsent(markerFile(component), _ -> new Object());

@@ -2,15 +2,21 @@ package dev.belay.lab;
 
 import java.util.Locale;
 
-/** How the fence agents of a lab's servers behave. */
+/**
+ * The behavior of the simulated fence agents in a {@link Lab}. A fence agent is a program that
+ * powers off a failed server, so that the server's VMs can safely restart elsewhere.
+ */
 public enum FenceBehavior {
     /** There are no agents. */
     OFF,
-    /** The agents cut the server's power, as {@code lab kill} does, and say so at once. */
+    /**
+     * The agents cut the server's power, as {@code belay lab kill} does, and report success
+     * immediately.
+     */
     WORKS,
-    /** The agents never answer. */
+    /** The agents never respond. */
     HANGS,
-    /** The agents say that the server is off, and leave it alone. */
+    /** The agents report success but leave the server running. */
     LIES,
     /** The agents' program does not exist. */
     MISSING;

@@ -8,16 +8,16 @@ import java.lang.invoke.MethodHandle;
 import java.nio.file.Path;
 
 /**
- * Lets an ext4 file system fail for good, as it does when its disk is gone: from then on all who
- * have files open there, and all who come, get an I/O error. No program offers this.
+ * Shuts down an ext4 file system as if its disk had been removed, so that all further access fails
+ * with an I/O error. No standard tool offers this operation, so this class calls the ioctl
+ * directly.
  */
 final class FileSystemShutdown {
     private static final int O_RDONLY = 0;
 
-    /** EXT4_IOC_SHUTDOWN, of ioctl(2). */
     private static final long EXT4_IOC_SHUTDOWN = 0x8004587dL;
 
-    /** Nothing more gets to the disk, not even from the journal. */
+    /** Flushes neither data nor the ext4 journal. */
     private static final int NO_LOG_FLUSH = 2;
 
     private static final Linker LINKER = Linker.nativeLinker();
@@ -46,9 +46,6 @@ final class FileSystemShutdown {
                 LINKER.defaultLookup().findOrThrow(name), descriptor, Linker.Option.firstVariadicArg(2));
     }
 
-    /**
-     * @param mountPoint where it is mounted
-     */
     static void shutDown(Path mountPoint) {
         try (var arena = Arena.ofConfined()) {
             var fd = (int) OPEN.invokeExact(arena.allocateFrom(mountPoint.toString()), O_RDONLY);

@@ -2,13 +2,12 @@ package dev.belay.lab;
 
 import java.io.IOException;
 
-/** A client's connection to a guest, on which it asks one thing after the other. */
+/** A test client's request-reply connection to a guest. */
 public interface GuestConnection extends AutoCloseable {
     /**
-     * Asks once, and waits for the reply.
-     *
-     * @param sequence 1 for the first question, and so on
-     * @return whether the reply is the right one
+     * Sends one request and waits for the reply.
+     * @param sequence the request's sequence number, starting at 1
+     * @return whether the reply is correct
      * @throws IOException if the connection is lost
      */
     boolean exchange(long sequence) throws IOException;

@@ -8,14 +8,16 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
-/** The file of lines that the test guest has on its disk. */
+/**
+ * A client of the test guest's disk service, which appends records to a file on the guest's disk.
+ */
 record GuestRecords(String address) {
     private static final int PORT = 8;
     private static final int TIMEOUT_MILLIS = (int) Duration.ofSeconds(10).toMillis();
 
     /**
-     * Adds lines, each of which is on the disk when it is acknowledged. Returns how many there are
-     * now.
+     * Appends records and returns the new total. The guest makes each record durable before it
+     * replies.
      */
     long append(int count) {
         return send("line", count);
@@ -25,9 +27,7 @@ record GuestRecords(String address) {
         return send("?", 1);
     }
 
-    /**
-     * Sends a line a number of times, and returns the number at the beginning of the last reply.
-     */
+    /** Sends a line repeatedly, and returns the record count from the last reply. */
     private long send(String line, int times) {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(address, PORT), TIMEOUT_MILLIS);

@@ -12,19 +12,20 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * A real cluster on this machine: every node its own JVM in its own network namespace, with its own
- * data folder, real QEMUs, and guests that this machine reaches.
+ * A real cluster on this machine, for tests and demos. Each node is a JVM with its own network
+ * namespace and data directory. A server is a node that runs VMs. Guests run in real QEMU processes
+ * and are reachable from this machine.
  *
  * <pre>{@code
  * try (var lab = Lab.up(LabOptions.of("try", 2, 1).boundToThisProcess())) {
- *     var guest = lab.vm(TestVm.of("web"));
+ *     var guest = lab.createVm(TestVm.of("web"));
  *     lab.kill(lab.serversRunning("web").getFirst());
  *     lab.awaitGuest(guest.address(), Duration.ofSeconds(30));
  * }
  * }</pre>
  *
- * <p>The lab itself is in the kernel and in files, not in this object: it outlives the process, any
- * number of processes may {@link #open} it, and each may do everything. It needs root.
+ * <p>A lab's state is in the kernel and in files, so the lab outlives this process, and any number
+ * of processes may {@link #open} and control it. A lab requires root.
  */
 public final class Lab implements AutoCloseable {
     private final LabHandle lab;
@@ -33,45 +34,41 @@ public final class Lab implements AutoCloseable {
         this.lab = lab;
     }
 
-    /** What {@link #cut} is to stop. */
+    /** The traffic that {@link #cut} drops, as seen from the node. */
     public enum Direction {
-        /** What others send to the node. */
         IN,
-        /** What the node sends. */
         OUT,
         BOTH
     }
 
-    /** A VM of the test guest, and where it answers. */
+    /** A VM and its IP address. */
     public record Guest(String name, String address) {}
 
     /**
-     * A QEMU process found in a node's namespace.
-     *
-     * @param startTimeTicks when it was started, in 10 ms from the machine's boot
+     * A QEMU process in a node's namespace.
+     * @param startTimeTicks its start time, in 10 ms ticks since boot
      */
     public record Qemu(String node, long pid, long startTimeTicks) {
         private static final long NANOS_PER_TICK = 10_000_000;
 
-        /** When it was started, to 10 ms, by this machine's wall clock. */
+        /** Returns the wall-clock start time, accurate to 10 ms. */
         public Instant startedAt() {
             return Instant.now().minusNanos(BootClock.nanos() - startTimeTicks * NANOS_PER_TICK);
         }
     }
 
-    // --- life of a lab ---
+    // --- lifecycle ---
 
     /**
-     * Brings a lab up and waits till every node is ready. What a killed lab left behind is removed
+     * Starts a lab and waits until every node is ready. Leftovers of a killed lab are removed
      * first.
-     *
-     * @throws LabException if a lab of that name is up, or a node does not get ready in time
+     * @throws LabException if a lab of that name is up, or a node is not ready in time
      */
     public static Lab up(LabOptions options) {
         return new Lab(LabLifecycle.up(options));
     }
 
-    /** Opens a lab that is there. */
+    /** Opens an existing lab. */
     public static Lab open(String name) {
         return open(name, LabStore.defaultHome());
     }
@@ -85,12 +82,12 @@ public final class Lab implements AutoCloseable {
         return new Lab(new LabHandle(store, name, _ -> {}));
     }
 
-    /** The same lab, with lines about its progress going there. */
+    /** Returns a handle to the same lab that reports progress to the given listener. */
     public Lab withProgress(LabOptions.ProgressListener progress) {
         return new Lab(new LabHandle(lab.store(), lab.name(), progress));
     }
 
-    /** The names of all labs in that home. */
+    /** Returns the names of all labs in the given home directory. */
     public static List<String> list(Path home) {
         var store = new LabStore(home);
         return store.labNames().stream().filter(labName -> store.read(labName).isPresent()).toList();
@@ -100,18 +97,17 @@ public final class Lab implements AutoCloseable {
         return list(LabStore.defaultHome());
     }
 
-    /** Removes the lab: processes, namespaces, bridges, files. Does nothing if it is gone. */
+    /** Removes the lab's processes, namespaces, bridges and files. This method is idempotent. */
     public void down() {
         new LabLifecycle(lab).down();
     }
 
-    /** {@link #down}. */
     @Override
     public void close() {
         down();
     }
 
-    /** The lab of that name, if this process brought it up. */
+    /** Returns the named lab if this process started it. */
     static Optional<Lab> ownedByThisProcess(String name, Path home) {
         return new LabStore(home)
                 .read(name)
@@ -120,18 +116,17 @@ public final class Lab implements AutoCloseable {
                 .map(_ -> open(name, home));
     }
 
-    // --- looking at it ---
+    // --- inspection ---
 
     public String name() {
         return lab.name();
     }
 
-    /** Everything of this lab on disk. */
     public Path directory() {
         return lab.directory();
     }
 
-    /** A folder that is the same for all servers, as on shared storage. */
+    /** Returns the directory that simulates shared storage for all servers. */
     public Path sharedDirectory() {
         return lab.sharedDirectory();
     }
@@ -140,12 +135,12 @@ public final class Lab implements AutoCloseable {
         return nodeFiles(node).log();
     }
 
-    /** A node's data folder, which survives power cuts. */
+    /** Returns a node's data directory, which survives power cuts. */
     public Path dataDirectory(String node) {
         return nodeFiles(node).dataDirectory();
     }
 
-    /** Where the disks of a node's VMs are; they survive power cuts, too. */
+    /** Returns the directory of a node's VM disks, which survives power cuts. */
     public Path disksDirectory(String node) {
         var files = nodeFiles(node);
         return files.diskMountPoint().orElseGet(files::dataDirectory);
@@ -155,22 +150,23 @@ public final class Lab implements AutoCloseable {
         return nodeFiles(node).config();
     }
 
-    /** The command that starts a node, but for its last word, the configuration. */
+    /**
+     * Returns the command that starts a node. The caller must append the path of the configuration
+     * file.
+     */
     public List<String> nodeCommand() {
         return lab.state().program();
     }
 
-    /** The end of a node's log. */
     public List<String> lastLogLines(String node, int count) {
         return nodeFiles(node).lastLogLines(count);
     }
 
     /**
-     * Copies the logs of all nodes, QEMUs and guest consoles below the directory that {@code
-     * BELAY_LAB_LOGS} names. A lab also does that when it goes down.
-     *
-     * @param label becomes part of the name of the copy
-     * @return the copy; empty if the variable is not set
+     * Copies the node, QEMU and guest console logs to a new directory under {@code
+     * $BELAY_LAB_LOGS}. {@link #down} does this too.
+     * @param label becomes part of the directory's name
+     * @return the directory, or empty if that environment variable is not set
      */
     public Optional<Path> saveLogs(String label) {
         return LabLogs.save(lab, label);
@@ -180,56 +176,57 @@ public final class Lab implements AutoCloseable {
         return lab.files(lab.state().node(node).name());
     }
 
-    /** Names of all nodes, servers first. */
+    /** Returns the names of all nodes, servers first. */
     public List<String> nodes() {
         return lab.nodes();
     }
 
-    /** Names of the servers. */
     public List<String> servers() {
         return lab.servers();
     }
 
-    /** The network namespace of a node, for {@code ip netns exec}. */
+    /** Returns a node's network namespace, for {@code ip netns exec}. */
     public String namespace(String node) {
         return LabPlan.namespace(name(), lab.state().node(node).name());
     }
 
-    /** The namespace of the switch between the nodes; a node's port there is {@code c-NODE}. */
+    /**
+     * Returns the namespace of the switch that connects the nodes. Its ports are named {@code
+     * c-NODE}.
+     */
     public String switchNamespace() {
         return LabPlan.switchNamespace(name());
     }
 
-    /** A node's address on the cluster network. */
     public String clusterAddress(String node) {
         return lab.state().node(node).clusterAddress();
     }
 
-    /** Where a node's HTTP API is, whether or not it answers. */
     public URI api(String node) {
         return lab.state().node(node).api();
     }
 
-    /** The APIs of all nodes whose power is on. */
+    /** Returns the API URIs of all nodes that are powered on. */
     public List<URI> apis() {
         return lab.apis();
     }
 
-    /** What a path of the API says, from whichever node answers; absent if it is not found. */
+    /**
+     * Sends a GET request to any responding node, and returns empty if the resource is not found.
+     */
     public Optional<JsonNode> get(String path) {
         return LabApi.get(apis(), path);
     }
 
     /**
-     * Has whichever node answers do what a path of the API asks for that needs no body.
-     *
-     * @throws LabException if none does
+     * Sends a POST request with an empty JSON object to any responding node.
+     * @throws LabException if no node accepts it
      */
     public JsonNode post(String path) {
         return LabApi.post(apis(), path, LabStore.JSON.createObjectNode());
     }
 
-    /** Has whichever node answers delete what is at a path of the API; done if it is not there. */
+    /** Sends a DELETE request to any responding node. A missing resource counts as success. */
     public void delete(String path) {
         LabApi.delete(apis(), path);
     }
@@ -238,7 +235,6 @@ public final class Lab implements AutoCloseable {
         return new LabInspector(lab).status();
     }
 
-    /** Process ids of everything that runs on a node. */
     public List<Long> processIds(String node) {
         return lab.processes(lab.state().node(node).name()).all().stream()
                 .map(NodeProcesses.ProcessInfo::pid)
@@ -246,43 +242,47 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * The QEMU processes of a VM, as the kernel's process table says: nothing that Belay reports is
-     * asked for this.
+     * Returns a VM's QEMU processes from the kernel's process table, independently of what Belay
+     * reports.
      */
     public List<Qemu> qemus(String vm) {
         return new LabGuests(lab).qemus(vm);
     }
 
-    /** The QEMU processes of a VM that no signal has stopped. */
+    /** Returns a VM's QEMU processes, except those suspended by SIGSTOP. */
     public List<Qemu> runningQemus(String vm) {
         return new LabGuests(lab).runningQemus(vm);
     }
 
-    /** The taps of a server whose guests may send, as its kernel's packet filter says. */
+    /**
+     * Returns the tap devices through which the server's packet filter currently allows guests to
+     * send.
+     */
     public List<String> openTaps(String server) {
         return LabNetwork.openTaps(namespace(server));
     }
 
-    /** The servers on which a VM has a QEMU process. */
+    /** Returns the servers on which a VM has a QEMU process. */
     public List<String> serversRunning(String vm) {
         return qemus(vm).stream().map(Qemu::node).toList();
     }
 
     /**
-     * Waits till every node that has power is ready.
-     *
-     * @throws LabException with the last log lines of those that are not
+     * Waits until every powered-on node is ready.
+     * @throws LabException on timeout; the message includes the last log lines of each unready node
      */
     public void awaitReady(Duration timeout) {
         new LabInspector(lab).awaitReady(timeout);
     }
 
-    /** Waits till that node is ready. */
     public void awaitReady(String node, Duration timeout) {
         new LabInspector(lab).awaitReady(List.of(node), timeout);
     }
 
-    /** Waits till a VM runs on two servers in lockstep, and says how far it is. */
+    /**
+     * Waits until a VM runs in lockstep, that is, on two servers at once. Reports progress while
+     * waiting.
+     */
     public void awaitLockstep(String vm, Duration timeout) {
         new LabGuests(lab).awaitLockstep(vm, timeout);
     }
@@ -294,82 +294,75 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * Cuts a node's power: its links drop first, silently, then everything that runs there gets
-     * SIGKILL. Nobody receives a last word from it. Its data folder stays as it is.
-     *
-     * @return when the links were dropped, just before
+     * Simulates a power cut. The node's links drop before its processes get SIGKILL, so peers
+     * receive no FIN or RST. Its data directory is kept.
+     * @return the time just before the links dropped
      */
     public Instant kill(String node) {
         return faults().kill(node);
     }
 
     /**
-     * SIGKILL to everything on a node while its kernel and its links live on: the others hear of it
-     * by FIN and RST. It is the same boot if the node is started again.
-     *
-     * @return just before the signals
+     * Sends SIGKILL to all of a node's processes while its links stay up, so peers receive FIN and
+     * RST. A later start does not count as a reboot.
+     * @return the time just before the signals
      */
     public Instant killProcesses(String node) {
         return faults().killProcesses(node);
     }
 
     /**
-     * Shuts a node's machine down in order, as an operator does, and returns when it is off.
-     *
-     * @return when its links were dropped, at the end
+     * Shuts a node's machine down gracefully, and waits until it is off.
+     * @return the time at which its links finally dropped
      */
     public Instant shutDown(String node) {
         return faults().shutDown(node);
     }
 
     /**
-     * SIGKILL to the node's JVM only; its guests go on. Its supervisor starts it again at once.
-     *
-     * @return just before the signal
+     * Sends SIGKILL to the node's JVM only. Its guests keep running, and its supervisor restarts
+     * the JVM at once.
+     * @return the time just before the signal
      */
     public Instant crash(String node) {
         return faults().crash(node);
     }
 
-    /** Like {@link #crash}, and the JVM stays away until {@link #start}. */
+    /** Like {@link #crash}, but the JVM stays down until {@link #start} is called. */
     public Instant crashWithoutRestart(String node) {
         return faults().crashWithoutRestart(node);
     }
 
-    /** SIGSTOP to everything on a node, JVM, QEMUs and storage daemons. */
+    /** Sends SIGSTOP to all of a node's processes: the JVM, QEMUs and storage daemons. */
     public void pause(String node) {
         faults().pause(node);
     }
 
-    /** SIGCONT to everything on a node. */
+    /** Sends SIGCONT to all of a node's processes. */
     public void resume(String node) {
         faults().resume(node);
     }
 
     /**
-     * Lets a node's cluster network silently drop packets: nobody is told, nothing is refused. This
-     * adds to what is cut already, and outlasts a power cut, as a broken cable would.
+     * Silently drops a node's packets on the cluster network. Repeated calls add up. Like a broken
+     * cable, the fault persists across a power cut.
      */
     public void cut(String node, Direction direction) {
         faults().cut(node, direction);
     }
 
-    /**
-     * As {@link #cut(String, Direction)}, but only between two nodes: everybody else hears both.
-     */
+    /** Like {@link #cut(String, Direction)}, but drops only the traffic between two nodes. */
     public void cut(String node, String otherNode, Direction direction) {
         faults().cut(node, otherNode, direction);
     }
 
-    /** Lets a node's cluster network lose one packet in twenty, each way. */
+    /** Drops 5% of a node's packets on the cluster network, in each direction. */
     public void addPacketLoss(String node) {
         faults().addPacketLoss(node);
     }
 
     /**
-     * Limits what a node's cluster network bears, each way. A power cut ends that.
-     *
-     * @param megabitsPerSecond a second
+     * Limits a node's cluster network bandwidth in each direction. A power cut removes the limit.
      */
     public void limitBandwidth(String node, int megabitsPerSecond) {
         faults().limitBandwidth(node, megabitsPerSecond);
@@ -380,79 +373,74 @@ public final class Lab implements AutoCloseable {
         faults().heal(node);
     }
 
-    /** Whether each server's VMs have a disk of their own, which can {@link #fail}. */
+    /**
+     * Returns whether each server keeps its VMs on a dedicated disk, which {@link #fail} can break.
+     */
     public boolean hasDedicatedDisks() {
         return servers().stream().allMatch(lab.disks()::hasDisk);
     }
 
     /**
-     * Lets one part of a node fail, and nothing else. That outlasts a power cut.
-     *
-     * @return just before it fails
-     * @throws LabException if it is broken already, or the node has no such part
+     * Breaks one component of a node. The fault persists across a power cut.
+     * @return the time just before the failure
+     * @throws LabException if the component is already broken or does not exist
      */
     public Instant fail(String node, ComponentFault fault) {
         return new ComponentFaultInjector(lab).fail(node, fault);
     }
 
     /**
-     * Undoes every {@link #fail} of those parts. What was on a disk that failed is kept.
-     *
-     * @return what was broken
+     * Undoes every {@link #fail} of the given components. A failed disk keeps its data.
+     * @return the faults that were repaired
      */
     public List<ComponentFault> repair(String node, ComponentFault.Component... components) {
         return new ComponentFaultInjector(lab).repair(node, List.of(components));
     }
 
     /**
-     * Cuts and heals a node's cluster network in turn for that long, then leaves it whole.
-     *
-     * @param interval how long each cut and each pause between two cuts lasts; 100 ms at least
+     * Alternately cuts and heals a node's cluster network, and leaves it healed.
+     * @param interval the length of each cut and of each gap between cuts, at least 100 ms
      */
     public void flap(String node, Duration interval, Duration duration) {
         faults().flap(node, interval, duration);
     }
 
     /**
-     * Lets a node's wall clock jump: it is that much ahead of this machine's, or behind. What
-     * measures time (monotonic, boot time) is not touched.
-     *
-     * @throws LabException unless the lab was brought up {@link LabOptions#withFakeClock}
+     * Offsets a node's wall clock from this machine's clock. The monotonic and boot clocks are
+     * unaffected.
+     * @throws LabException unless {@link LabOptions#withFakeClock} was enabled
      */
     public void shiftClock(String node, Duration offset) {
         faults().shiftClock(node, offset);
     }
 
     /**
-     * Starts what does not run: after a power cut as a new boot, after a crash as the same one.
-     * Does not wait till it is ready.
-     *
-     * @return false if the node runs, and nothing was changed
+     * Starts a stopped node without waiting until it is ready. This counts as a reboot after a
+     * power cut, but not after a crash.
+     * @return false if the node was already running
      */
     public boolean start(String node) {
         return faults().start(node);
     }
 
-    // --- machines that come and go ---
+    // --- membership ---
 
-    /** Whether machines can join and leave: if not, all nodes have a list of all. */
+    /** Returns whether nodes can join and leave. Otherwise the lab has a static node list. */
     public boolean supportsJoining() {
         return lab.state().joining();
     }
 
     /**
-     * Has one more server join the cluster, and returns its name when it is ready.
-     *
-     * @throws LabException unless the lab was brought up {@link LabOptions#withJoining}
+     * Adds a server to the cluster, and returns the server's name once it is ready.
+     * @throws LabException unless {@link LabOptions#withJoining} was enabled
      */
     public String join() {
         return new LabMembership(lab).join();
     }
 
     /**
-     * Empties a server, takes it out of the cluster for good, and its power away.
-     *
-     * @throws LabException if its VMs cannot leave; then it stays
+     * Migrates all VMs off a server, removes the server from the cluster and powers it off.
+     * @throws LabException if the VMs cannot be migrated, in which case the server remains a member
      */
     public void leave(String server) {
         new LabMembership(lab).leave(server);
@@ -460,15 +448,14 @@ public final class Lab implements AutoCloseable {
 
     // --- guests ---
 
-    /** Creates a VM of the test guest and, unless told otherwise, waits till it answers. */
+    /** Creates a VM that runs the test guest and, by default, waits until the guest responds. */
     public Guest createVm(TestVm vm) {
         return new LabGuests(lab).createVm(vm);
     }
 
     /**
-     * Creates a VM of any other guest, and does not wait for it.
-     *
-     * @param specForAddress the request that creates it, in the words of the API, when its address is given
+     * Creates a VM with a custom specification, and does not wait for it.
+     * @param specForAddress builds the API request body from the guest's address
      */
     public Guest createVm(String name, Function<String, ObjectNode> specForAddress) {
         return new LabGuests(lab).create(LabPlan.requireValidVmName(name), specForAddress);
@@ -479,7 +466,7 @@ public final class Lab implements AutoCloseable {
         return new LabGuests(lab).reserveAddress(LabPlan.requireValidVmName(name));
     }
 
-    /** Waits till the guest at an address answers on port 9, and returns what it says. */
+    /** Waits until the guest responds on port 9, and returns its response. */
     public String awaitGuest(String address, Duration timeout) {
         return new LabGuests(lab).awaitGuest(address, timeout);
     }

@@ -19,7 +19,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** The little of a node's HTTP API that the lab itself needs. */
+/**
+ * A minimal client for the HTTP API of the nodes in a {@link Lab}. A response is stale if the
+ * responding node may have missed recent changes to the cluster's state.
+ */
 final class LabApi {
     private static final int CONNECT_TIMEOUT_MILLIS = 500;
     private static final int MAX_EXCERPT_LENGTH = 160;
@@ -31,7 +34,7 @@ final class LabApi {
 
     private LabApi() {}
 
-    /** Why a node is not ready, in few words; empty: it has joined and its journal is ready. */
+    /** Returns why a node is not ready, or empty if it is ready. */
     static Optional<String> notReadyReason(URI api) {
         try {
             var response = send(SHORT_TIMEOUT_CLIENT, "GET", api.resolve("/api/v1/health/ready"), "");
@@ -45,7 +48,10 @@ final class LabApi {
         }
     }
 
-    /** Whether the cluster version has yet to rise. False for a node that requires a token. */
+    /**
+     * Returns whether the cluster version has yet to be upgraded. An unreachable node counts as
+     * pending, but a node that requires authentication does not.
+     */
     static boolean isUpgradePending(URI api) {
         try {
             var response = send(SHORT_TIMEOUT_CLIENT, "GET", api.resolve("/api/v1/cluster/version"), "");
@@ -57,7 +63,7 @@ final class LabApi {
         }
     }
 
-    /** Whether somebody takes connections there, asked in the cheapest way. */
+    /** Checks only that the port accepts connections. This is cheaper than an HTTP request. */
     static boolean isListening(URI api) {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(api.getHost(), api.getPort()), CONNECT_TIMEOUT_MILLIS);
@@ -75,22 +81,23 @@ final class LabApi {
     }
 
     /**
-     * What a node says that is not cut off, or else what any other node says; empty: "not found".
+     * Returns the resource, or empty if it is not found. Uses a stale response only as a last
+     * resort.
      */
     static Optional<JsonNode> get(List<URI> apis, String path) {
-        // On a busy machine the one that knows may be late.
+        // On a busy machine, the short timeout may expire, so retry with the long timeout.
         var exchange =
                 tryEachNode(SHORT_TIMEOUT_CLIENT, apis, path, "GET", "", new ArrayList<>())
                         .orElseGet(() -> requestOrThrow(apis, path, "GET", ""));
         return exchange.response().status() == 404 ? Optional.empty() : Optional.of(jsonBody(exchange));
     }
 
-    /** Hands the same request to one node after the other until one takes it up. */
+    /** Sends the request to each node in turn until a node accepts it. */
     static JsonNode post(List<URI> apis, String path, JsonNode body) {
         return jsonBody(requestOrThrow(apis, path, "POST", body.toString()));
     }
 
-    /** Like {@link #post}; what is not there counts as deleted. */
+    /** Deletes a resource through any node. A missing resource counts as success. */
     static void delete(List<URI> apis, String path) {
         var exchange = requestOrThrow(apis, path, "DELETE", "");
         if (exchange.response().status() != 404) {
@@ -98,7 +105,6 @@ final class LabApi {
         }
     }
 
-    /** An answer, and the request that it belongs to. */
     private record Exchange(String method, URI uri, Response response) {}
 
     private static Exchange requestOrThrow(List<URI> apis, String path, String method, String body) {
@@ -113,11 +119,10 @@ final class LabApi {
     }
 
     /**
-     * Asks one node after the other.
-     *
-     * @param failures gets why those that were asked in vain did not answer
-     * @return what a node says that is not cut off; else, unless one was late, what another one
-     *     last knew
+     * Sends a request to each node in turn, and returns the first response that is not stale.
+     * Otherwise returns a stale response, if there is one. However, if the short timeout expired
+     * for any node, returns empty instead, so that the caller retries.
+     * @param failures collects the error of each failed attempt
      */
     private static Optional<Exchange> tryEachNode(
             SingleRequestClient client,
@@ -146,8 +151,7 @@ final class LabApi {
                 failures.add(api + ": " + e.getMessage());
                 timedOut = e instanceof HttpTimeoutException || timedOut;
                 if (method.equals("POST")) {
-                    // The request may have been taken up, and another try could carry it out twice.
-                    // To delete twice does no harm.
+                    // The node may have accepted the request, and POST is not idempotent.
                     break;
                 }
             }
@@ -187,7 +191,7 @@ final class LabApi {
                                 hint));
     }
 
-    /** What an RFC 9457 problem says, or the body as it is. */
+    /** Returns the title and detail of an RFC 9457 problem, or else an excerpt of the body. */
     private static String problemText(Response response) {
         var title = response.body().path("title").asText("");
         var detail = response.body().path("detail").asText("");

@@ -9,7 +9,10 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** {@code belay lab …}: a thin shell around {@link Lab}. Exit codes: 0 done, 1 failed, 2 usage. */
+/**
+ * Implements {@code belay lab}, a thin wrapper around {@link Lab}. Exits with 0 on success, 1 on
+ * failure and 2 on a usage error.
+ */
 @Command(
         name = "lab",
         description = {
@@ -45,8 +48,9 @@ public final class LabCommand implements Runnable {
     }
 
     /**
-     * Moves the options that all commands of a lab have before {@code --}. People write that for a
-     * time below zero, and behind it every word would be a plain one.
+     * Moves the common lab options in front of the {@code --} separator, where they are still
+     * parsed as options. Users must type that separator before a negative duration such as {@code
+     * -1h}.
      */
     public static String[] hoistCommonOptions(String... args) {
         int separator = List.of(args).indexOf("--");
@@ -73,9 +77,8 @@ public final class LabCommand implements Runnable {
     }
 
     /**
-     * Makes a command line print {@link LabException}s as one message and exit with 1, with 2 when
-     * what was asked for cannot be. It is meant for the command line that this command is a part
-     * of.
+     * Installs a handler that prints a {@link LabException} without a stack trace. The exit code is
+     * 2 for a usage error and 1 otherwise.
      */
     public static CommandLine withErrorHandler(CommandLine commandLine) {
         return commandLine.setExecutionExceptionHandler((error, command, _) -> {

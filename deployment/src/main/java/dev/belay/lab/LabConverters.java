@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Values as they are written on the command line: in small letters, times with their unit. */
+/** Parses the argument values of {@code belay lab}, such as lowercase enum names and durations. */
 final class LabConverters {
     private static final Pattern DURATION_PATTERN = Pattern.compile("([+-]?)(\\d{1,9})(ms|s|m|h)");
 
@@ -53,7 +53,6 @@ final class LabConverters {
         return matcher.group(1).equals("-") ? magnitude.negated() : magnitude;
     }
 
-    /** A number of things that are counted. */
     static final class PositiveIntConverter implements ITypeConverter<Integer> {
         @Override
         public Integer convert(String text) {
@@ -64,7 +63,6 @@ final class LabConverters {
         }
     }
 
-    /** A level as the API calls it. */
     static final class LevelConverter implements ITypeConverter<String> {
         @Override
         public String convert(String text) {

@@ -9,12 +9,12 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * The disks that a lab's servers have for their VMs: one {@link CachedDrive} each.
+ * The disks on which the servers of a {@link Lab} store their VMs. Each server has its own {@link
+ * CachedDrive}.
  *
- * <p>Whatever {@code ip netns exec} starts sees a copy of this machine's mounts. What is mounted
- * later, as after a repair, gets there because the folder with all of these is a shared mount.
- *
- * @param labDirectory its folder
+ * <p>Nodes are started by {@code ip netns exec}, which gives them a copy of the host's mounts. The
+ * disks' parent directory is therefore a shared mount, so that a disk that is remounted later also
+ * appears on the nodes.
  */
 record LabDisks(Path labDirectory) {
 
@@ -25,12 +25,14 @@ record LabDisks(Path labDirectory) {
         return labDirectory.resolve("disks");
     }
 
-    /** Where a server's disk is mounted. */
     Path mountPoint(String server) {
         return mountRoot().resolve(server);
     }
 
-    /** A recorded disk, which becomes the contents of the drive. */
+    /**
+     * Returns the path of the optional image that provides a drive's initial contents.
+     * @param server the server's directory
+     */
     static Path savedImage(Path server) {
         return server.resolve("disk.img");
     }
@@ -54,12 +56,12 @@ record LabDisks(Path labDirectory) {
         return Files.exists(savedImage(server)) || Files.exists(drive(server).backingImage());
     }
 
-    // --- Making and removing -------------------------------------------------------------------
+    // --- creation and removal ---
 
     /**
-     * Gives a server its disk: the one whose file is there, or else an empty one.
-     *
-     * @return why it has none; then no other server gets one, either
+     * Attaches a disk to a server. The disk is blank unless the server has a saved image. After one
+     * failure, all later calls fail for the same reason.
+     * @return the reason for the failure, or empty on success
      */
     Optional<String> tryAttach(String server) {
         var hadDisk = hasDisk(server);
@@ -89,16 +91,17 @@ record LabDisks(Path labDirectory) {
         var directory = Files.createDirectories(mountRoot()).toString();
         if (!isMounted(mountRoot())) {
             Shell.run("mount", "--bind", directory, directory);
-            // First it is shared with nobody: those that see this machine's other mounts would get
-            // whatever is mounted there twice.
+            // Detach this mount from its parent's propagation group first. Otherwise the group's
+            // members would receive each mount twice.
             Shell.run("mount", "--make-private", directory);
             Shell.run("mount", "--make-shared", directory);
         }
     }
 
     /**
-     * Returns a shell script that hides the other servers' disks in a node's mount namespace. Each
-     * gets an empty file system on top, and Linux keeps that on top when the disk is mounted later.
+     * Returns a shell script that hides the other servers' disks in a node's mount namespace. The
+     * script covers each mount point with an empty tmpfs, which stays on top even if the disk is
+     * mounted later.
      */
     String scriptToHideOtherDisks(String node, List<String> servers) {
         if (!Files.isDirectory(mountRoot()) || Files.exists(unavailableMarker())) {
@@ -115,9 +118,7 @@ record LabDisks(Path labDirectory) {
         return Shell.tryRun("", "findmnt", "--mountpoint", directory.toString()).isOk();
     }
 
-    /**
-     * Thaws all disks, so that processes that wait for one go on: until then they cannot be killed.
-     */
+    /** Thaws all disks, because a process that is blocked on a frozen disk cannot be killed. */
     void thawAll() {
         if (isMounted(mountRoot())) {
             try (var directories = Files.list(mountRoot())) {
@@ -128,16 +129,15 @@ record LabDisks(Path labDirectory) {
         }
     }
 
-    /** Unmounts all disks. A process that still has a file open there keeps it for itself. */
+    /** Unmounts all disks lazily, so open files stay usable. */
     void unmountAll() {
         if (isMounted(mountRoot())) {
             Shell.run("umount", "--recursive", "--lazy", mountRoot().toString());
         }
     }
 
-    // --- Breaking and mending ------------------------------------------------------------------
+    // --- faults and repairs ---
 
-    /** Refuses a server that has no disk of its own. */
     void requireDisk(String server) {
         if (!hasDisk(server)) {
             throw new LabException(
@@ -154,12 +154,12 @@ record LabDisks(Path labDirectory) {
         FileSystemShutdown.shutDown(mountPoint(server));
     }
 
-    /** Lets all writes to a disk hang. Returns once all that was written before is on it. */
+    /** Flushes a disk and blocks all further writes to it. */
     void freeze(String server) {
         Shell.run("fsfreeze", "--freeze", mountPoint(server).toString());
     }
 
-    /** Lets writes to a disk go on. Does nothing if it is not frozen. */
+    /** Unblocks writes to a disk. Does nothing if the disk is not frozen. */
     void thaw(String server) {
         thaw(mountPoint(server));
     }
@@ -173,14 +173,14 @@ record LabDisks(Path labDirectory) {
         try {
             var store = Files.getFileStore(mountPoint(server));
             long length = 0;
-            // The node may free some blocks meanwhile.
+            // Retry, because the node may free blocks concurrently.
             for (int attempt = 0; attempt < MAX_FILL_ATTEMPTS && store.getUsableSpace() > 0; attempt++) {
                 length += store.getUsableSpace();
-                // The command ends with an error when the last block is taken.
+                // Ignore failures, because running out of space is the goal.
                 Shell.tryRun(
                         "", "fallocate", "--length", Long.toString(length), filler.toString());
             }
-            // The fault outlasts a power cut.
+            // The fault must persist across a power cut.
             Shell.run("sync", filler.toString());
             var freeBytes = store.getUsableSpace();
             if (freeBytes > 0) {
@@ -197,7 +197,7 @@ record LabDisks(Path labDirectory) {
         delete(mountPoint(server).resolve(FILLER_FILE));
     }
 
-    /** Does what the kernel does when it comes upon a mistake in the file system. */
+    /** Triggers an ext4 error, which makes the kernel remount the file system read-only. */
     void makeReadOnly(String server) {
         var directory = mountPoint(server).toString();
         var device = Shell.run("findmnt", "-n", "-o", "SOURCE", "--mountpoint", directory).strip();
@@ -209,7 +209,6 @@ record LabDisks(Path labDirectory) {
                 "injected by the lab");
     }
 
-    // --- Files ---------------------------------------------------------------------------------
 
     private static void write(Path file, String text) {
         try {

@@ -1,8 +1,8 @@
 package dev.belay.lab;
 
 /**
- * The lab could not do what it was asked. The message is for the person at the terminal: what
- * happened, and what to do about it where that is known.
+ * Thrown when an operation on a {@link Lab} fails. The message is shown to the user, and states the
+ * problem and any known remedy.
  */
 public class LabException extends RuntimeException {
     private static final long serialVersionUID = 1;

@@ -5,18 +5,19 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.UUID;
 
-/** What can happen to the nodes of a lab. */
+/**
+ * Injects power, process, network and clock faults into a lab's nodes. {@link Lab} documents each
+ * fault.
+ */
 record LabFaults(LabHandle lab) {
     private static final long MIN_FLAP_MILLIS = 100;
 
-    /** The same time as the TimeoutStopSec of belay-node.service. */
+    /** Matches TimeoutStopSec in belay-node.service. */
     private static final Duration SHUTDOWN_TIMEOUT = Duration.ofMinutes(28);
 
     /**
-     * Cuts a node's power: its links drop first, silently, then everything that runs there gets
-     * SIGKILL. Nobody receives a last word from it. Its VM disk loses what was not flushed.
-     *
-     * @return when the links were dropped, just before
+     * Simulates a power cut, in which the node's VM disk loses all unflushed writes.
+     * @return the time just before the links dropped
      */
     Instant kill(String node) {
         return powerOff(node, false);
@@ -45,8 +46,8 @@ record LabFaults(LabHandle lab) {
     }
 
     /**
-     * Shuts a node down as {@code poweroff} does: its process is asked to end and takes its time,
-     * then the power goes.
+     * Shuts a node down like {@code poweroff}: sends SIGTERM, waits for the JVM to exit, then cuts
+     * the power.
      */
     Instant shutDown(String node) {
         lab.requirePoweredOn(node);
@@ -64,8 +65,8 @@ record LabFaults(LabHandle lab) {
     }
 
     /**
-     * Waits for the end of a process by looking again and again: if the process is not its child,
-     * Java tells that only seconds later.
+     * Polls for the exit, because {@code onExit} takes seconds to detect the exit of a non-child
+     * process.
      */
     private static void awaitExit(ProcessHandle process, Duration timeout) {
         var deadline = TimeMark.after(timeout);
@@ -74,22 +75,11 @@ record LabFaults(LabHandle lab) {
         }
     }
 
-    /**
-     * SIGKILL to everything on a node while its kernel and its links live on: the others hear of it
-     * by FIN and RST. It is the same boot if the node is started again.
-     *
-     * @return just before the signals
-     */
     Instant killProcesses(String node) {
         lab.requirePoweredOn(node);
         return lab.processes(node).killAllExceptTunnelDaemon();
     }
 
-    /**
-     * SIGKILL to the node's JVM only; its guests go on. Its supervisor starts it again at once.
-     *
-     * @return just before the signal
-     */
     Instant crash(String node) {
         lab.requirePoweredOn(node);
         var pid =
@@ -101,29 +91,22 @@ record LabFaults(LabHandle lab) {
         return killedAt;
     }
 
-    /** Like {@link #crash}, and the JVM stays away until {@link #start}. */
     Instant crashWithoutRestart(String node) {
         lab.requirePoweredOn(node);
         lab.files(node).supervisorPid().ifPresent(lab.processes(node)::kill);
         return crash(node);
     }
 
-    /** SIGSTOP to everything on a node, JVM, QEMUs and storage daemons. */
     void pause(String node) {
         lab.requirePoweredOn(node);
         lab.processes(node).pause();
     }
 
-    /** SIGCONT to everything on a node. */
     void resume(String node) {
         lab.requirePoweredOn(node);
         lab.processes(node).resume();
     }
 
-    /**
-     * Lets a node's cluster network silently drop packets: nobody is told, nothing is refused. This
-     * adds to what is cut already, and outlasts a power cut, as a broken cable would.
-     */
     void cut(String node, Lab.Direction direction) {
         var state = lab.state();
         new LabNetwork(state)
@@ -133,10 +116,6 @@ record LabFaults(LabHandle lab) {
                         direction != Lab.Direction.IN);
     }
 
-    /**
-     * As {@link #cut(String, Lab.Direction)}, but only between two nodes: everybody else hears
-     * both.
-     */
     void cut(String node, String peer, Lab.Direction direction) {
         if (node.equals(peer)) {
             throw new LabUsageException(
@@ -162,7 +141,6 @@ record LabFaults(LabHandle lab) {
         new LabNetwork(state).limitBandwidth(state.node(node), megabitsPerSecond);
     }
 
-    /** Undoes every {@link #cut} of that node, and what else its cable suffers from. */
     void heal(String node) {
         var state = lab.state();
         new LabNetwork(state).heal(state.node(node));
@@ -199,10 +177,8 @@ record LabFaults(LabHandle lab) {
     }
 
     /**
-     * Starts what does not run: after a power cut as a new boot, after a crash as the same one.
-     * Does not wait till it is ready.
-     *
-     * @return false if the node runs, and nothing was changed
+     * Starts a stopped node without waiting until it is ready. Returns false if it was already
+     * running.
      */
     boolean start(String node) {
         try (var _ = LabStore.lock()) {
@@ -210,7 +186,8 @@ record LabFaults(LabHandle lab) {
             var target = state.node(node);
             if (!lab.isPoweredOn(node)) {
                 if (lab.processes(node).namespaceExists()) {
-                    // A fence agent cut the power.
+                    // The namespace still exists, so the cluster's fence agent cut the power.
+                    // Unlike kill(), the agent does not drop unflushed writes.
                     new ComponentFaultInjector(lab).dropUnflushedWrites(node);
                 }
                 var bootedState =
@@ -225,7 +202,7 @@ record LabFaults(LabHandle lab) {
                                                                         UUID.randomUUID()
                                                                                 .toString())));
                 var network = new LabNetwork(bootedState);
-                // Whatever an earlier start that was cut short has left.
+                // Remove the leftovers of an interrupted start.
                 network.detachNode(target);
                 network.attachNode(target);
                 new ComponentFaultInjector(lab).reinjectAfterPowerCut(node);

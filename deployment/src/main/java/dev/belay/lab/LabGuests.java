@@ -18,7 +18,9 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
-/** The VMs of a lab: made of the test guest, asked over the client network, seen as processes. */
+/**
+ * Creates a lab's VMs, probes their guests over the client network and finds their QEMU processes.
+ */
 record LabGuests(LabHandle lab) {
     private static final int GUEST_PORT = 9;
     private static final long POLL_MILLIS = 100;
@@ -33,7 +35,7 @@ record LabGuests(LabHandle lab) {
     }
 
     private List<Qemu> qemus(String vm, Predicate<NodeProcesses.ProcessInfo> filter) {
-        // Some releases say more about the guest after its name.
+        // In some Belay releases, a comma and further options follow the VM's name.
         var nameOption = Pattern.compile(" -name guest=" + Pattern.quote(vm) + "[ ,]");
         var qemus = new ArrayList<Qemu>();
         for (var node : lab.servers()) {
@@ -51,9 +53,9 @@ record LabGuests(LabHandle lab) {
     }
 
     /**
-     * Whether a process is a QEMU. A leash is started with the whole command of its QEMU, but is
-     * none; nor is the env that starts it, or the shell of a wrapper script, which shows no command
-     * at all for the moment in which QEMU takes its place.
+     * Returns whether a process is QEMU itself. Its launchers also have the QEMU command among
+     * their arguments, and must be excluded: Belay's watchdog ({@code leash}), {@code env} and
+     * wrapper scripts. A launcher's command line is briefly empty during {@code exec}.
      */
     static boolean isQemu(String commandLine) {
         var executable = commandLine.split(" ", 2)[0];
@@ -63,9 +65,11 @@ record LabGuests(LabHandle lab) {
     }
 
     /**
-     * Creates a VM of the test guest and, unless told otherwise, waits till it answers. To level
-     * SYSTEM it is raised afterwards: under emulation QEMU does not notice when a checkpoint
-     * changes code that a secondary has already translated, and a guest that boots changes its own.
+     * Creates a test VM and, by default, waits until its guest responds.
+     *
+     * <p>A VM at level {@code SYSTEM} runs in lockstep: its memory is repeatedly copied to a second
+     * QEMU. Lockstep is enabled only after the guest has booted. A booting guest modifies its own
+     * code, and under emulation the second QEMU would keep running translations of the old code.
      */
     Guest createVm(TestVm vm) {
         return vm.level().equals("SYSTEM") && !vm.bootTimeout().isZero()
@@ -91,7 +95,7 @@ record LabGuests(LabHandle lab) {
         return guest;
     }
 
-    /** Returns the VM's address, which no other VM has. */
+    /** Returns the VM's address, allocating a free one if necessary. */
     String reserveAddress(String vm) {
         var state =
                 lab.store()
@@ -137,7 +141,7 @@ record LabGuests(LabHandle lab) {
         }
     }
 
-    /** Waits till the guest at an address answers on port 9, and returns what it says. */
+    /** Waits until the guest responds, and returns its response. */
     String awaitGuest(String address, Duration timeout) {
         var startedAt = TimeMark.now();
         var reportedAt = startedAt;

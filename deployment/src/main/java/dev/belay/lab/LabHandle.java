@@ -6,13 +6,13 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** Which lab is meant, and where its parts are: its file, its nodes' folders and processes. */
+/** Identifies a {@link Lab}, and gives access to its state, files and processes. */
 record LabHandle(LabStore store, String name, LabOptions.ProgressListener progress) {
     LabState state() {
         return store.read(name).orElseThrow(() -> store.notFound(name));
     }
 
-    /** Names of all nodes, servers first. */
+    /** Returns the names of all nodes, servers first. */
     List<String> nodes() {
         return state().nodes().stream().map(LabState.Node::name).toList();
     }
@@ -24,7 +24,7 @@ record LabHandle(LabStore store, String name, LabOptions.ProgressListener progre
                 .toList();
     }
 
-    /** The APIs of all nodes that have power, and an uplink to be asked over. */
+    /** Returns the API URIs of all nodes that are powered on and have a working uplink. */
     List<URI> apis() {
         return state().nodes().stream()
                 .filter(node -> isPoweredOn(node.name()))
@@ -45,7 +45,6 @@ record LabHandle(LabStore store, String name, LabOptions.ProgressListener progre
         return new NodeFiles(store.nodeDirectory(name, node));
     }
 
-    /** The disks that the servers have for their VMs. */
     LabDisks disks() {
         return new LabDisks(directory());
     }
@@ -58,7 +57,6 @@ record LabHandle(LabStore store, String name, LabOptions.ProgressListener progre
         return new NodeProcesses(LabPlan.namespace(name, node));
     }
 
-    /** The JVM's process id, if it is there. */
     Optional<Long> jvmPid(String node) {
         var pid = files(node).jvmPid();
         return pid.isPresent() && processes(node).contains(pid.getAsLong())
@@ -71,12 +69,10 @@ record LabHandle(LabStore store, String name, LabOptions.ProgressListener progre
         return pid.isPresent() && processes(node).contains(pid.getAsLong());
     }
 
-    /** Whether a node has power. After a power cut it has none. */
     boolean isPoweredOn(String node) {
         return !files(node).isOff();
     }
 
-    /** Refuses a node that is off. */
     void requirePoweredOn(String node) {
         if (!isPoweredOn(state().node(node).name())) {
             throw new LabException(

@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.Executors;
 
-/** How the nodes of a lab are doing, and waiting till they do well. */
+/** Determines the status of the nodes in a {@link Lab}, and waits for them to become ready. */
 record LabInspector(LabHandle lab) {
     private static final int LOG_LINES = 15;
     private static final int CRASH_LOOP_THRESHOLD = 3;
@@ -81,9 +81,8 @@ record LabInspector(LabHandle lab) {
     }
 
     /**
-     * Waits till every node that has power is ready.
-     *
-     * @throws LabException with the last log lines of those that are not
+     * Waits until every powered-on node is ready.
+     * @throws LabException on timeout; the message includes the last log lines of each unready node
      */
     void awaitReady(Duration timeout) {
         awaitReady(lab.nodes(), timeout);
@@ -97,7 +96,8 @@ record LabInspector(LabHandle lab) {
         nodeNames.forEach(node -> initialStartCounts.put(node, lab.files(node).startCount()));
         while (true) {
             var unreadyNodes =
-                    // Links do not matter here, and asking for them costs processes each time.
+                    // Skip the link states. They are not needed here, and reading them is
+                    // expensive.
                     inspect(lab.state(), Map.of()).nodes().stream()
                             .filter(node -> nodeNames.contains(node.name()))
                             .filter(node -> node.state() != State.OFF)
@@ -135,8 +135,9 @@ record LabInspector(LabHandle lab) {
     }
 
     /**
-     * Waits until a new cluster has raised its version, which takes seconds. A VM created earlier
-     * would get no screen, and would delay accounts, backups and drills by ten minutes.
+     * Waits until a new cluster has upgraded itself to the latest cluster version, which takes a
+     * few seconds. Features such as accounts and backups require that version. A VM that is created
+     * before the upgrade gets no display and delays the upgrade by ten minutes.
      */
     void awaitLatestClusterVersion(Duration timeout) {
         var startedAt = TimeMark.now();
@@ -154,8 +155,8 @@ record LabInspector(LabHandle lab) {
     }
 
     /**
-     * Waits before the next look at all nodes, which takes from them what they need to start.
-     * Meanwhile only one of them is asked.
+     * Waits until the first of these nodes is ready or the next full check is due. Polling all
+     * nodes constantly would slow down their startup.
      */
     private static void awaitNextCheck(List<LabStatus.Node> unreadyNodes) {
         var api = unreadyNodes.getFirst().api();

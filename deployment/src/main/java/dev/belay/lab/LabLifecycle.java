@@ -11,7 +11,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 
-/** Brings labs up and takes them down, those that others left behind, too. */
+/**
+ * Starts and removes a {@link Lab}. Starting a lab also removes any abandoned labs on this machine.
+ */
 final class LabLifecycle {
     private final LabHandle lab;
     private final LabStore store;
@@ -23,12 +25,7 @@ final class LabLifecycle {
         this.name = lab.name();
     }
 
-    /**
-     * Brings a lab up and waits till every node is ready. What a killed lab left behind is removed
-     * first.
-     *
-     * @throws LabException if a lab of that name is up, or a node does not get ready in time
-     */
+    /** Starts a lab and waits until every node is ready. See {@link Lab#up}. */
     static LabHandle up(LabOptions options) {
         LabPlan.requireValidLabName(options.name());
         var plan = LabPlan.nodes(options.serverCount(), options.witnessCount());
@@ -71,14 +68,15 @@ final class LabLifecycle {
             try {
                 new LabNetwork(state).create(store.home());
             } catch (RuntimeException e) {
-                // Otherwise the name would stay taken for as long as this process lives.
+                // Remove the incomplete lab, or its name would stay reserved until this process
+                // exits.
                 remove(store, options.name());
                 throw e;
             }
         }
         try {
             options.restoreFrom().ifPresent(lifecycle::copyData);
-            // Whoever takes the lab down now waits for the lock, and then finds all of it.
+            // Hold the lock while launching, so that a concurrent removal cannot miss a process.
             try (var _ = LabStore.lock()) {
                 lifecycle.powerOnAll(state, options);
             }
@@ -102,13 +100,14 @@ final class LabLifecycle {
         if (options.encrypted()) {
             new LabTunnel(lab).configure(state);
         }
-        // No node waits for the next one's cables: while those are made, its JVM starts.
+        // Launch each node as soon as it is set up, so that its JVM starts while the next node is
+        // prepared.
         for (var node : state.nodes()) {
             network.attachNode(node);
             if (options.fakeClock()) {
                 lab.files(node.name()).installFakeClock();
             }
-            // An earlier lab may have kept its VMs' disks with the other data.
+            // If a restored server has no saved disk image, its VM disks are in its data directory.
             if (node.role() == Role.SERVER
                     && (options.restoreFrom().isEmpty() || lab.disks().hasDisk(node.name()))) {
                 attachDisk(node.name());
@@ -143,7 +142,7 @@ final class LabLifecycle {
         }
     }
 
-    /** Removes the lab: processes, namespaces, bridges, files. Does nothing if it is gone. */
+    /** Removes the lab's processes, namespaces, bridges and files. This method is idempotent. */
     void down() {
         checkPrerequisites();
         try (var _ = LabStore.lock()) {
@@ -158,8 +157,8 @@ final class LabLifecycle {
     }
 
     /**
-     * Removes a lab in such an order that the rest can be found again for as long as its folder or
-     * its bridge is there.
+     * Removes the directory last, so that a later run can find the lab and finish an interrupted
+     * removal.
      */
     private static void remove(LabStore store, String lab) {
         var disks = new LabDisks(store.directory(lab));
@@ -169,7 +168,10 @@ final class LabLifecycle {
         LabStore.deleteTree(store.directory(lab));
     }
 
-    /** Removes what killed labs left, and makes sure that nobody uses this lab's name. */
+    /**
+     * Removes abandoned labs and any previous lab of this name.
+     * @throws LabException if the previous lab is in use and {@code replace} is false
+     */
     private void removeLeftovers(boolean replace) {
         var existing = store.read(name);
         if (existing.isPresent() && !replace) {
@@ -232,8 +234,8 @@ final class LabLifecycle {
     }
 
     /**
-     * Whether nobody will miss this lab: it was cut short, has no owner, or went with the last
-     * boot.
+     * Returns whether the lab is a leftover: its startup or removal was interrupted, it is bound to
+     * a process that has exited, or the host has rebooted.
      */
     private static boolean isAbandoned(LabState state) {
         return switch (state.phase()) {
@@ -284,10 +286,7 @@ final class LabLifecycle {
                 UUID.randomUUID().toString());
     }
 
-    /**
-     * How much memory each server gets for VMs, in MiB. They share this machine, a quarter of which
-     * is for everything else.
-     */
+    /** Divides three quarters of the host's available memory among the servers. */
     private static int memoryPerServerMib(int serverCount) {
         try (var lines = Files.lines(Path.of("/proc/meminfo"))) {
             var availableKib =

@@ -6,12 +6,17 @@ import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.util.Optional;
 
-/** Saves the logs of a lab, whose own files are deleted when it goes down. */
+/**
+ * Copies the logs of a {@link Lab} to another directory, so that they survive the lab's removal.
+ */
 final class LabLogs {
     private static final String DIRECTORY_VARIABLE = "BELAY_LAB_LOGS";
     private static final DateTimeFormatter TIME_FORMAT = DateTimeFormatter.ofPattern("HHmmss");
 
-    /** This stays out of the nodes' data and disks, which a test may have frozen. */
+    /**
+     * Avoids the nodes' data and disk directories, because a test may have frozen those file
+     * systems.
+     */
     private static final String COPY_SCRIPT =
             """
             mkdir -p "$1" && cd "$0" &&
@@ -20,7 +25,7 @@ final class LabLogs {
 
     private LabLogs() {}
 
-    /** Returns the copy, or nothing if the variable names no directory for it. */
+    /** Returns the directory of the saved logs, or empty if {@code BELAY_LAB_LOGS} is not set. */
     static Optional<Path> save(LabHandle lab, String label) {
         var directory = System.getenv(DIRECTORY_VARIABLE);
         if (directory == null || directory.isBlank()) {
@@ -32,7 +37,8 @@ final class LabLogs {
         try {
             Shell.run("sh", "-c", COPY_SCRIPT, lab.directory().toString(), target.toString());
         } catch (LabException e) {
-            // Files come and go while nodes run. The others are copied, and the lab must go down.
+            // The copy fails if a running node deletes a file. That failure must not prevent the
+            // lab's removal.
             lab.progress().report("some logs could not be saved: " + e.getMessage());
         }
         return Optional.of(target);

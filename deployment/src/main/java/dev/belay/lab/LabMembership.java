@@ -12,30 +12,26 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * Machines that join a lab's cluster and leave it, as their operator has them do it. What a machine
- * had on its disks stays in the lab's folder, and its name is not given again.
+ * Adds nodes to a lab's cluster and removes them, using the same commands as an operator. A removed
+ * node's files stay in the lab's directory, and its name is not reused.
  */
 record LabMembership(LabHandle lab) {
     private static final Duration READY_TIMEOUT = Duration.ofSeconds(120);
 
-    /** A server is emptied first. */
+    /** Includes the time to migrate the server's VMs. */
     private static final Duration LEAVE_TIMEOUT = Duration.ofMinutes(3);
 
-    /** Nobody may be there to take a machine in for a moment, while a leader is elected, say. */
+    /** A join can fail briefly, for example during a leader election. */
     private static final Duration RETRY_TIMEOUT = Duration.ofSeconds(30);
 
     private static final long POLL_MILLIS = 500;
 
-    /**
-     * Has a machine that was not started yet begin the cluster.
-     *
-     * @param encrypted whether nodes shall speak encrypted to each other
-     */
+    /** Runs {@code belay init} on a node that has not been started yet. */
     void initCluster(LabState.Node firstNode, boolean encrypted) {
         runBelay(firstNode, List.of("init", encrypted ? "--encrypted" : "--unencrypted"), List.of());
     }
 
-    /** Has one more server join, and returns its name when it is ready. */
+    /** Adds a server, and returns its name once it is ready. */
     String join() {
         var number =
                 IntStream.iterate(1, i -> i + 1)
@@ -47,7 +43,7 @@ record LabMembership(LabHandle lab) {
         return name;
     }
 
-    /** Has a machine join, and returns when it is ready. */
+    /** Adds a node, and waits until it is ready. */
     void join(PlannedNode planned) {
         join(planned.name(), planned.role());
     }
@@ -78,7 +74,8 @@ record LabMembership(LabHandle lab) {
                                         "/api/v1/servers",
                                         LabStore.JSON.createObjectNode()));
                 var command = role == Role.SERVER ? List.of("join") : List.of("join", "--witness");
-                // A try whose answer is lost may use up the token. The same words get it again.
+                // Retrying is safe: the cluster accepts an identical join request even if an
+                // earlier attempt has used the token.
                 retry(() ->
                         runBelay(
                                 node,
@@ -120,7 +117,6 @@ record LabMembership(LabHandle lab) {
                 UUID.randomUUID().toString());
     }
 
-    /** Tries until that succeeds. */
     private static <T> T retry(Supplier<T> operation) {
         var deadline = TimeMark.after(RETRY_TIMEOUT);
         while (true) {
@@ -135,7 +131,7 @@ record LabMembership(LabHandle lab) {
         }
     }
 
-    /** Runs one of the machine's own commands there, and returns what it says. */
+    /** Runs a {@code belay} command in the node's namespace, and returns its output. */
     private String runBelay(LabState.Node node, List<String> command, List<String> args) {
         var commandLine =
                 new ArrayList<>(
@@ -155,9 +151,9 @@ record LabMembership(LabHandle lab) {
     }
 
     /**
-     * Has a server's VMs leave it, takes it out of the cluster and its power away.
-     *
-     * @throws LabException if its VMs cannot leave; then it stays, and takes VMs again
+     * Migrates all VMs off a server, removes the server from the cluster and powers it off.
+     * @throws LabException if the VMs cannot be migrated, in which case the server returns to
+     * service
      */
     void leave(String server) {
         var node = lab.state().node(server);

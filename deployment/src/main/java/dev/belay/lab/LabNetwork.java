@@ -16,7 +16,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The cables, switches and namespaces of one lab.
+ * The virtual links, switches and namespaces of a {@link Lab}. Each node has an uplink to the
+ * client network (upper row) and a link to the cluster network (lower row).
  *
  * <pre>
  *   this machine            node's namespace          switch's namespace
@@ -24,15 +25,13 @@ import java.util.stream.Stream;
  *                           cl0 (10.90.N.x) ========== c-NODE in "cluster"
  * </pre>
  *
- * <p>Cuts stand in the switch's packet filter, as sets: of ports from which nothing is forwarded,
- * of ports to which nothing is, and of pairs of ports between which nothing is. A fourth set has
- * the ports of bad cables, where some packets are lost. Neither end of a cable can tell, which is
- * the point. An uplink that is silent has a table of its name in this machine's own filter.
+ * <p>Cluster network faults are entries in four nftables sets of switch ports: blocked sources,
+ * blocked destinations, blocked pairs and lossy ports. The links stay up, so nodes get no
+ * notification. A blackholed uplink has its own nftables table on the host.
  */
 final class LabNetwork {
     private static final String ALIAS_PREFIX = "belay-lab ";
 
-    /** The percentage of packets that a bad cable loses, each way. */
     private static final int LOSS_PERCENT = 5;
 
     private static final String SWITCH_RULES =
@@ -64,10 +63,13 @@ final class LabNetwork {
         this.bridge = LabPlan.clientBridge(lab.number());
     }
 
-    /** A lab that has a bridge on this machine, whether or not its files are still there. */
+    /**
+     * A lab's bridge on this machine. Its interface alias identifies the lab even after the lab's
+     * files are deleted.
+     */
     record LabBridge(String lab, Path home, int number) {}
 
-    /** Makes both networks, with nothing plugged in yet. */
+    /** Creates the client and cluster networks, without any nodes. */
     void create(Path home) {
         Shell.runWithInput(
                 """
@@ -84,7 +86,7 @@ final class LabNetwork {
                 "-batch",
                 "-");
         trySysctl("/proc/sys/net/ipv6/conf/" + bridge + "/disable_ipv6", "1");
-        // A guest that comes back is to be found at once, not at ARP's pace of a second.
+        // ARP's default retry interval of one second would delay finding a restarted guest.
         trySysctl("/proc/sys/net/ipv4/neigh/" + bridge + "/retrans_time_ms", "100");
         BridgeFirewall.addAcceptRule(bridge);
         Shell.run("ip", "link", "set", "dev", bridge, "up");
@@ -103,7 +105,7 @@ final class LabNetwork {
         runNft(SWITCH_RULES);
     }
 
-    /** Makes a node's namespace and its two cables. */
+    /** Creates a node's namespace and its two links. */
     void attachNode(LabState.Node node) {
         var namespace = LabPlan.namespace(lab.name(), node.name());
         var uplink = uplinkName(node);
@@ -156,10 +158,9 @@ final class LabNetwork {
     }
 
     /**
-     * Both cables go dead at this machine's ends: from here on the node reaches nobody, not even
-     * with the FIN and RST that its kernel sends for processes that die.
-     *
-     * @return when that began, without the time that it takes to start the commands
+     * Takes both links down from outside the node, so that peers receive no FIN or RST when the
+     * node's processes are killed.
+     * @return the time just before the links went down
      */
     Instant dropLinks(LabState.Node node) {
         var epochTime =
@@ -178,8 +179,8 @@ final class LabNetwork {
     }
 
     /**
-     * Takes a node's cables and namespace away. The cables go first and by name: sockets of killed
-     * processes can keep a nameless namespace alive for a while.
+     * Removes a node's links and namespace. The links are deleted explicitly, because sockets of
+     * killed processes can keep a deleted namespace alive for a while.
      */
     void detachNode(LabState.Node node) {
         Shell.tryRun("", "ip", "link", "del", uplinkName(node));
@@ -187,12 +188,12 @@ final class LabNetwork {
         Shell.tryRun("", "ip", "netns", "del", LabPlan.namespace(lab.name(), node.name()));
     }
 
-    /** Breaks a node's cable to the client network, and both ends notice. */
+    /** Removes the carrier from a node's link to the client network. */
     void dropUplink(LabState.Node node) {
         Shell.run("ip", "link", "set", "dev", uplinkName(node), "down");
     }
 
-    /** Stops all packets at a node's port of the client bridge, and neither end notices. */
+    /** Drops all packets on a node's link to the client network, but keeps the carrier. */
     void blackholeUplink(LabState.Node node) {
         Shell.runWithInput(
                 """
@@ -215,14 +216,14 @@ final class LabNetwork {
                 "-");
     }
 
-    /** Mends a node's uplink, even if the node has no power and so no cable. */
+    /** Repairs a node's uplink. This also works while the node is off and has no link. */
     void repairUplink(LabState.Node node) {
         removeBlackhole(uplinkName(node));
         Shell.tryRun("", "ip", "link", "set", "dev", uplinkName(node), "up");
     }
 
     private static void removeBlackhole(String uplink) {
-        // Added first, as what is not there cannot be deleted.
+        // Add the table first, because deleting a missing table fails.
         Shell.runWithInput(
                 "add table bridge %1$s\ndelete table bridge %1$s\n".formatted(uplink),
                 "nft",
@@ -234,14 +235,15 @@ final class LabNetwork {
         return LabPlan.uplink(lab.number(), node.index());
     }
 
-    /** Cuts what a node gets or sends, in addition to what is cut already. */
+    /** Drops a node's incoming or outgoing traffic. Earlier faults stay in effect. */
     void cut(LabState.Node node, boolean dropIncoming, boolean dropOutgoing) {
         runNft((dropOutgoing ? portCommand("add", "from", node) : "") + (dropIncoming ? portCommand("add", "to", node) : ""));
     }
 
     /**
-     * Cuts a node's cable both ways for so long, in place of an earlier cut. The kernel ends it: on
-     * a busy machine a command would come seconds late.
+     * Drops a node's traffic in both directions for a limited time, replacing any earlier cut. The
+     * nftables entries expire by themselves, because a separate removal command could run seconds
+     * late on a busy machine.
      */
     void cutFor(LabState.Node node, Duration duration) {
         runNft(
@@ -257,21 +259,15 @@ final class LabNetwork {
                         .collect(Collectors.joining()));
     }
 
-    /** Cuts only what one of two nodes sends to the other, in addition to what is cut already. */
+    /** Drops traffic between two nodes only. Earlier faults stay in effect. */
     void cut(LabState.Node node, LabState.Node peer, boolean dropIncoming, boolean dropOutgoing) {
         runNft((dropOutgoing ? pairCommand("add", node, peer) : "") + (dropIncoming ? pairCommand("add", peer, node) : ""));
     }
 
-    /** Lets a node's cable lose a few packets each way. */
     void addPacketLoss(LabState.Node node) {
         runNft(portCommand("add", "bad", node));
     }
 
-    /**
-     * Limits what a node's cable bears, each way.
-     *
-     * @param megabitsPerSecond a second
-     */
     void limitBandwidth(LabState.Node node, int megabitsPerSecond) {
         addRateLimit(switchNamespace, LabPlan.switchPort(node.name()), megabitsPerSecond);
         addRateLimit(LabPlan.namespace(lab.name(), node.name()), "cl0", megabitsPerSecond);
@@ -297,7 +293,7 @@ final class LabNetwork {
     }
 
     private void removeRateLimit(LabState.Node node) {
-        // A node without power has no cable, and a cable that is whole no limit.
+        // Ignore failures: the link or the limit may not exist.
         Shell.tryRun(
                 "",
                 "tc",
@@ -321,8 +317,8 @@ final class LabNetwork {
     }
 
     /**
-     * Mends a node's cable. It adds each entry before it deletes it, as what is not there cannot be
-     * deleted.
+     * Removes all faults from a node's cluster link. Each entry is added first, because deleting a
+     * missing entry fails.
      */
     void heal(LabState.Node node) {
         var portCommands = Stream.of("from", "to", "bad").map(set -> removeCommand(set, node));
@@ -357,7 +353,7 @@ final class LabNetwork {
         Shell.runWithInput(commands, "ip", "netns", "exec", switchNamespace, "nft", "-f", "-");
     }
 
-    /** What is cut of each node's cluster network, by node. */
+    /** Returns the state of each node's cluster link, by node name. */
     Map<String, LabStatus.Link> linkStates() {
         var blockedDestinations = portsInSet("to");
         var blockedSources = portsInSet("from");
@@ -381,14 +377,17 @@ final class LabNetwork {
         return listSetElements(switchNamespace, "list", "set", "bridge", "belay", set);
     }
 
-    /** The taps whose gates are open now, as the packet filter of their server says. */
+    /**
+     * Returns the tap devices through which the server's packet filter currently allows guests to
+     * send.
+     */
     static List<String> openTaps(String namespace) {
         return listSetElements(namespace, "list", "sets", "netdev");
     }
 
     /**
-     * The interfaces in sets, also those that stand there in pairs. Empty when there is no such set
-     * or namespace.
+     * Runs an {@code nft list} command, and returns all interface names in the listed sets. A
+     * missing set or namespace yields an empty list.
      */
     private static List<String> listSetElements(String namespace, String... nftArgs) {
         var command = new ArrayList<>(List.of("ip", "netns", "exec", namespace, "nft", "-j"));
@@ -404,7 +403,7 @@ final class LabNetwork {
     }
 
     private static void collectNames(JsonNode element, List<String> names) {
-        // An element with a time-out is an object itself, its name within.
+        // An element with a timeout wraps its name in an object.
         var value = element.path("elem").path("val");
         var name = value.isMissingNode() ? element : value;
         if (name.has("concat")) {
@@ -415,7 +414,7 @@ final class LabNetwork {
     }
 
     private static void disableIpv6(String namespace) {
-        // IPv6 lets every cable chatter, and a counter of packets counts chatter.
+        // IPv6 background traffic would distort packet counters.
         Shell.tryRun(
                 "",
                 "ip",
@@ -431,11 +430,10 @@ final class LabNetwork {
         try {
             Files.writeString(Path.of(file), value);
         } catch (IOException e) {
-            // A lab works without this, too, only not as well.
+            // These settings are only optimizations.
         }
     }
 
-    /** Every lab that has a bridge here. */
     static List<LabBridge> labBridges() {
         var bridges = new ArrayList<LabBridge>();
         for (var link : parseJson(Shell.run("ip", "-j", "link", "show", "type", "bridge"))) {
@@ -444,7 +442,7 @@ final class LabNetwork {
         return bridges;
     }
 
-    /** Numbers whose bridge name is taken, by a lab or by somebody else. */
+    /** Returns the lab numbers whose bridge name is already in use. */
     static List<Integer> usedLabNumbers() {
         var usedNumbers = new ArrayList<Integer>();
         for (int number = 0; number <= LabPlan.MAX_LAB_NUMBER; number++) {
@@ -466,7 +464,7 @@ final class LabNetwork {
                 new LabBridge(tokens[1], Path.of(tokens[2]), Integer.parseInt(name.substring(4))));
     }
 
-    /** Kills and removes whatever this machine's kernel still has of a lab. */
+    /** Kills a lab's processes and removes its links, namespaces and bridge. */
     static void removeAll(String lab) {
         var namespaces = new ArrayList<String>();
         for (var namespace : NodeProcesses.namespaces()) {
@@ -475,10 +473,11 @@ final class LabNetwork {
                 namespaces.add(namespace);
             }
         }
-        // Two rounds: a node that still lives must not start anything in another's namespace.
+        // Kill all nodes before removing anything, because a live node could start a process in
+        // another node's namespace.
         namespaces.forEach(namespace -> new NodeProcesses(namespace).kill(() -> {}));
-        // Cables by name, as sockets of killed processes can keep a nameless namespace alive for a
-        // while; the bridge last, as it tells a later `up` that there is something to remove.
+        // Delete links explicitly, because sockets of killed processes can keep a deleted namespace
+        // alive. Delete the bridge last, so that a later `up` detects an incomplete removal.
         var bridges =
                 labBridges().stream()
                         .filter(labBridge -> labBridge.lab.equals(lab))
@@ -496,7 +495,8 @@ final class LabNetwork {
     }
 
     /**
-     * Removes the tables of silent uplinks, also for nodes without power, whose cables are gone.
+     * Removes the nftables tables of all blackholed uplinks. The tables are found by name, because
+     * a powered-off node has no link.
      */
     private static void removeBlackholes(String bridge) {
         for (var table :

@@ -7,12 +7,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/**
- * What kind of lab {@link Lab#up(LabOptions)} is to bring up. Never changes: each {@code with…}
- * copies.
- */
+/** Immutable options for {@link Lab#up(LabOptions)}. Each {@code with…} method returns a copy. */
 public final class LabOptions {
-    /** Where lines about the progress go. */
     @FunctionalInterface
     public interface ProgressListener {
         void report(String line);
@@ -44,63 +40,75 @@ public final class LabOptions {
         this.witnessCount = witnessCount;
     }
 
-    /** A lab of real nodes that stays until it is taken down, and says nothing meanwhile. */
+    /**
+     * Returns the default options for a lab of servers, which run VMs, and witnesses, which only
+     * vote. By default, the lab reports no progress and outlives this process.
+     */
     public static LabOptions of(String name, int serverCount, int witnessCount) {
         return new LabOptions(name, serverCount, witnessCount);
     }
 
-    /** Where the lab's files go; its path is short, as sockets lie below it. */
+    /**
+     * Sets the parent directory of the lab's files. Keep it short, because Unix socket paths start
+     * with it.
+     */
     public LabOptions withHome(Path directory) {
         return with(copy -> copy.home = directory);
     }
 
     /**
-     * The lab belongs to this process: if it dies without taking the lab down, the next {@code up}
-     * of any lab does it.
+     * Binds the lab to this process. If the process exits without removing the lab, the lab is
+     * removed the next time any lab starts.
      */
     public LabOptions boundToThisProcess() {
         return with(copy -> copy.boundToProcess = true);
     }
 
-    /** Takes down a lab of that name that is up, instead of refusing. */
+    /** Replaces a running lab of the same name instead of failing. */
     public LabOptions withReplace(boolean enabled) {
         return with(copy -> copy.replace = enabled);
     }
 
-    /** Leaves a lab that did not get ready, for a look at it. */
+    /** Keeps a lab that failed to start, for inspection. */
     public LabOptions withKeepFailed(boolean enabled) {
         return with(copy -> copy.keepFailed = enabled);
     }
 
-    /** How long all nodes together may take to get ready. */
+    /** Sets the total time allowed for all nodes to become ready. */
     public LabOptions withStartupTimeout(Duration timeout) {
         return with(copy -> copy.timeout = timeout);
     }
 
     /**
-     * The command of a node, its configuration file to be added as last word; empty: a real node
-     * from the jars beside this class.
+     * Sets the command that starts a node. The configuration file is appended as the last argument.
+     * An empty list selects {@link #defaultNodeCommand}.
      */
     public LabOptions withNodeCommand(List<String> command) {
         return with(copy -> copy.nodeCommand = List.copyOf(command));
     }
 
-    /** The default for {@link #withNodeCommand}. */
+    /** Returns the command that starts a Belay node from the same build as this class. */
     public static List<String> defaultNodeCommand() {
         return NodeFiles.nodeCommand();
     }
 
-    /** More environment variables for the nodes, on top of this process's own {@code BELAY_*}. */
+    /**
+     * Sets environment variables for the nodes, in addition to this process's {@code BELAY_*}
+     * variables.
+     */
     public LabOptions withEnvironment(Map<String, String> variables) {
         return with(copy -> copy.environment = Map.copyOf(variables));
     }
 
-    /** More lines for every node's {@code belay.conf}, in HOCON; they win. */
+    /** Sets overrides for every node's {@code belay.conf}. */
     public LabOptions withSettings(String hocon) {
         return with(copy -> copy.settings = hocon);
     }
 
-    /** Gives every server a fence agent that behaves so. */
+    /**
+     * Gives every server a simulated fence agent, which the cluster calls to power off a failed
+     * server.
+     */
     public LabOptions withFence(FenceBehavior behavior) {
         return with(copy -> copy.fence = behavior);
     }
@@ -110,30 +118,29 @@ public final class LabOptions {
         return with(copy -> copy.fakeClock = enabled);
     }
 
-    /** What nodes say to each other goes through Belay's tunnel from the start. */
+    /** Encrypts the traffic between nodes from the start. */
     public LabOptions withEncryption(boolean enabled) {
         return with(copy -> copy.encrypted = enabled);
     }
 
     /**
-     * The nodes become a cluster one after the other, as machines do by {@code belay init} and
-     * {@code belay join}, instead of having a list of all in their configuration. Only in such a
-     * lab more of them can {@link Lab#join}.
+     * Forms the cluster node by node, like {@code belay init} and {@code belay join}. Otherwise the
+     * cluster has a static node list, and {@link Lab#join} is unavailable.
      */
     public LabOptions withJoining(boolean enabled) {
         return with(copy -> copy.joining = enabled);
     }
 
     /**
-     * Brings an earlier lab of as many nodes back from a copy of its folder, as after a power cut:
-     * with its data, and the cluster addresses that its journal knows. Guests keep their addresses,
-     * too, which this machine reaches only if the lab happens to get its old number.
+     * Starts from a copy of an earlier lab's directory, as if after a power cut. Both labs must
+     * have the same number of nodes. Nodes keep their data and cluster addresses. Guests keep their
+     * addresses too, so they are reachable only if the new lab gets the same subnet as the earlier
+     * lab.
      */
     public LabOptions withRestoreFrom(Path directory) {
         return with(copy -> copy.restoreFrom = Optional.of(directory));
     }
 
-    /** Gets a line now and then about what is going on. */
     public LabOptions withProgress(ProgressListener listener) {
         return with(copy -> copy.progress = listener);
     }
@@ -158,7 +165,7 @@ public final class LabOptions {
         return copy;
     }
 
-    /** The names that the nodes will have, servers first. */
+    /** Returns the names that the nodes will have, servers first. */
     public List<String> nodes() {
         return LabPlan.nodes(serverCount, witnessCount).stream().map(LabPlan.PlannedNode::name).toList();
     }

@@ -9,10 +9,10 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Names, addresses and votes of a lab, computed from three numbers. Touches nothing.
+ * Computes the names, addresses and Raft voters of a {@link Lab}, without side effects.
  *
- * <p>Lab {@code n} owns {@code 10.90.n.0/24} between its nodes (the cluster network) and {@code
- * 10.91.n.0/24} towards this machine and the guests (the client network).
+ * <p>Lab number {@code n} uses {@code 10.90.n.0/24} between its nodes (the cluster network) and
+ * {@code 10.91.n.0/24} for this machine and the guests (the client network).
  */
 final class LabPlan {
     static final int MAX_LAB_NUMBER = 99;
@@ -32,11 +32,10 @@ final class LabPlan {
 
     private LabPlan() {}
 
-    /** What a node is there for. */
     enum Role {
         /** Runs VMs. */
         SERVER,
-        /** Has a vote and runs nothing. */
+        /** Votes, but runs no VMs. */
         WITNESS;
 
         String label() {
@@ -45,13 +44,12 @@ final class LabPlan {
     }
 
     /**
-     * One node as planned.
-     *
-     * @param index 0, 1, …: its place in the lab, and so its addresses
+     * A node to create.
+     * @param index its zero-based position in the lab, which determines its addresses
      */
     record PlannedNode(String name, Role role, boolean voter, int index) {}
 
-    /** Refuses a lab's name that would not do as a part of file, namespace and host names. */
+    /** Returns the name, or throws if it is unsuitable for files, namespaces or hosts. */
     static String requireValidLabName(String name) {
         if (!LAB_NAME.matcher(name).matches() || name.endsWith("-")) {
             throw new LabUsageException(
@@ -73,9 +71,8 @@ final class LabPlan {
     }
 
     /**
-     * Servers first, then witnesses. Votes: everybody where there are three nodes or fewer, else
-     * three or five of them, whichever odd number fits; witnesses first, as they lose their vote
-     * least often.
+     * Returns the servers, then the witnesses. With up to three nodes, all vote; larger labs have
+     * three or five voters. Witnesses are preferred as voters, because they fail least often.
      */
     static List<PlannedNode> nodes(int servers, int witnesses) {
         if (servers < 1 || servers > SERVER_NAMES.size()) {
@@ -115,18 +112,20 @@ final class LabPlan {
         return "10.91." + labNumber + "." + (FIRST_NODE_OCTET + index);
     }
 
-    /** This machine's own address on the client network. */
+    /** Returns this machine's address on the client network. */
     static String gateway(int labNumber) {
         return "10.91." + labNumber + ".1";
     }
 
-    /** A locally administered MAC; fixed, so that a node that comes back is no stranger to ARP. */
+    /**
+     * Returns a locally administered MAC address. It is stable, so ARP caches stay valid when a
+     * node restarts.
+     */
     static String mac(int labNumber, int network, int index) {
         return String.format(
                 Locale.ROOT, "02:be:1a:%02x:%02x:%02x", labNumber, network, FIRST_NODE_OCTET + index);
     }
 
-    /** The lowest guest address that nobody has. */
     static String firstFreeGuestAddress(int labNumber, Collection<String> taken) {
         for (int octet = FIRST_GUEST_OCTET; octet <= LAST_GUEST_OCTET; octet++) {
             var address = "10.91." + labNumber + "." + octet;
@@ -137,7 +136,6 @@ final class LabPlan {
         throw new LabException("this lab has no free guest addresses");
     }
 
-    /** The lowest number that no lab has. */
     static int firstFreeLabNumber(Collection<Integer> taken) {
         Set<Integer> used = new HashSet<>(taken);
         for (int labNumber = 0; labNumber <= MAX_LAB_NUMBER; labNumber++) {
@@ -151,7 +149,7 @@ final class LabPlan {
                         + " labs; see `belay lab list`");
     }
 
-    // Names of kernel objects. Interface names end at 15 characters, hence so short.
+    // Names of kernel objects. Interface names are limited to 15 characters.
 
     static String switchNamespace(String lab) {
         return namespace(lab, "sw");
@@ -165,17 +163,16 @@ final class LabPlan {
         return "blyc" + labNumber;
     }
 
-    /** This machine's end of a node's cable to the client network. */
+    /** Returns the host-side interface of a node's link to the client network. */
     static String uplink(int labNumber, int index) {
         return uplinkPrefix(clientBridge(labNumber)) + index;
     }
 
-    /** What the names of all these cables begin with. */
     static String uplinkPrefix(String clientBridge) {
         return clientBridge + "u";
     }
 
-    /** The switch's end of a node's cable to the cluster network. */
+    /** Returns the switch-side interface of a node's link to the cluster network. */
     static String switchPort(String node) {
         return "c-" + node;
     }

@@ -12,21 +12,18 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * What a lab's file {@code lab.json} says. Whether something runs or a cable is cut is not in it:
- * that is read from the kernel each time; nor whether a node's power is on, which a file of the
- * node's own says.
- *
- * @param number which networks are its own
- * @param phase how far {@code up} or {@code down} got
- * @param bound whether the lab is to go when its owner is gone
- * @param ownerPid the process that brought it up
- * @param ownerStarted when that process started (ms), as process ids come again
- * @param program the command of a node, its configuration file to be added as last word
- * @param environment what the nodes get in their environment
- * @param settings more lines for the nodes' configuration files
- * @param fence how the servers' fence agents behave
- * @param joining whether its nodes joined one after the other, and more may
- * @param guests addresses given to VMs, by VM
+ * The persistent state of a {@link Lab}, stored in {@code lab.json}. It excludes processes and
+ * network faults, which are read from the kernel, and each node's power state, which has its own
+ * file.
+ * @param number selects the lab's subnets
+ * @param bound whether the lab may be removed once its owner has exited
+ * @param ownerPid the process that started the lab
+ * @param ownerStarted the owner's start time in epoch milliseconds, used to detect a reused PID
+ * @param program the command that starts a node, without the configuration file argument
+ * @param settings extra lines for the nodes' configuration files
+ * @param fence the behavior of the simulated fence agents, which power off failed servers
+ * @param joining whether nodes can join and leave
+ * @param guests the IP address of each VM, by name
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 @RecordBuilder
@@ -47,20 +44,19 @@ record LabState(
         Map<String, String> guests) {
 
     enum Phase {
-        /** Being built, or its building was cut short. */
+        /** Startup is in progress or was interrupted. */
         STARTING,
         UP,
-        /** Could not be brought up; left for a look at its logs. */
+        /** Startup failed, and the lab was kept for inspection. */
         FAILED,
-        /** Being removed, or its removal was cut short. */
+        /** Removal is in progress or was interrupted. */
         STOPPING
     }
 
     /**
-     * One node.
-     *
+     * A node of the lab.
      * @param boots how many times it was powered on
-     * @param bootId the id of the boot that runs, or ran last
+     * @param bootId the ID of its current or last boot
      */
     @JsonIgnoreProperties(ignoreUnknown = true)
     record Node(
@@ -73,13 +69,15 @@ record LabState(
             int boots,
             String bootId) {
 
-        /** Powered on once more. */
         Node withNewBoot(String newBootId) {
             return new Node(
                     name, role, voter, index, clusterAddress, clientAddress, boots + 1, newBootId);
         }
 
-        /** Where its HTTP API is, whether or not it answers; the command line finds it here. */
+        /**
+         * Returns the URI of the node's HTTP API. The URI is serialized because the CLI reads it
+         * from {@code lab.json}.
+         */
         @JsonProperty(access = JsonProperty.Access.READ_ONLY)
         URI api() {
             return URI.create("http://" + clientAddress + ":" + LabPlan.API_PORT);
@@ -134,7 +132,6 @@ record LabState(
         return copy(phase, nodes, newGuests);
     }
 
-    /** Only these three ever change. */
     private LabState copy(Phase newPhase, List<Node> newNodes, Map<String, String> newGuests) {
         return LabStateBuilder.builder(this)
                 .phase(newPhase)
@@ -143,7 +140,6 @@ record LabState(
                 .build();
     }
 
-    /** Whether the process that brought the lab up is still there. */
     boolean isOwnerAlive() {
         return ProcessHandle.of(ownerPid)
                 .filter(ProcessHandle::isAlive)

@@ -5,23 +5,22 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;
 
-/** A lab as it is now. */
+/** A snapshot of the status of the nodes in a {@link Lab}. */
 public record LabStatus(String name, Path directory, List<Node> nodes) {
     public boolean isReady() {
         return nodes.stream().allMatch(node -> node.state == State.READY);
     }
 
-    /** How a node is doing. */
     public enum State {
-        /** The node has joined the cluster, and its journal takes writes. */
+        /** The node has joined the cluster and can write to the replicated log. */
         READY("ready"),
-        /** The node's JVM runs, but says that it is not ready, or says nothing. */
+        /** The node's JVM is running, but its readiness check fails or times out. */
         NOT_READY("not-ready"),
-        /** The node's JVM ended, and its supervisor is about to start it again. */
+        /** The node's JVM has exited, and its supervisor is about to restart it. */
         RESTARTING("restarting"),
-        /** All processes of the node are stopped by a signal. */
+        /** All processes of the node are suspended by SIGSTOP. */
         PAUSED("paused"),
-        /** The node's JVM does not run and will not be started; its guests may go on. */
+        /** The node's JVM is down and will not be restarted. Its guests may still be running. */
         STOPPED("stopped"),
         /** The node's power is cut. */
         OFF("off");
@@ -37,19 +36,16 @@ public record LabStatus(String name, Path directory, List<Node> nodes) {
         }
     }
 
-    /** What gets through a node's cluster network. */
+    /** The state of a node's link to the cluster network. */
     public enum Link {
         UP("up"),
-        /** Nothing gets through. */
+        /** All traffic is dropped. */
         CUT("cut"),
-        /** Nothing reaches the node; what it sends arrives. */
+        /** Only incoming traffic is dropped. */
         CUT_IN("cut-in"),
-        /** Nothing that it sends arrives; it hears the others. */
+        /** Only outgoing traffic is dropped. */
         CUT_OUT("cut-out"),
-        /**
-         * Something between the node and another one does not get through, while all others hear
-         * it.
-         */
+        /** Only traffic to or from specific peers is dropped. */
         CUT_PAIR("cut-pair"),
         /** The node's power is off. */
         DOWN("down");
@@ -76,13 +72,9 @@ public record LabStatus(String name, Path directory, List<Node> nodes) {
     }
 
     /**
-     * One node as it is now.
-     *
-     * @param role {@code server} or {@code witness}
-     * @param reason the node is not ready; empty when it is
-     * @param faults its broken parts
-     * @param jvmPid process id of its JVM, if that runs
-     * @param bootCount how many times its power was switched on
+     * The status of one node.
+     * @param role {@code server} if the node runs VMs, or {@code witness} if it only votes
+     * @param reason why the node is not ready, or an empty string if it is ready
      */
     public record Node(
             String name,

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** A lab's status as it is printed. */
+/** Formats a lab's status as JSON or as a table. */
 final class LabStatusFormatter {
     private LabStatusFormatter() {}
 

@@ -17,17 +17,20 @@ import java.util.Optional;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.UnaryOperator;
 
-/** Where labs keep their files: {@code <home>/<lab>/lab.json} and a folder per node. */
+/**
+ * Stores the files of each {@link Lab} on this machine: {@code <home>/<lab>/lab.json} and a
+ * directory per node.
+ */
 final class LabStore {
     static final ObjectMapper JSON = Mappers.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
 
     /**
-     * The path of a Unix socket has at most 108 characters, and a replica's sockets lie below the
-     * node's folder.
+     * Unix sockets are created under the home directory, and their paths are limited to 108
+     * characters.
      */
     private static final int MAX_HOME_LENGTH = 50;
 
-    /** Numbers, bridges and namespaces are the machine's, so the lock is, too. */
+    /** The lock is machine-wide, like the lab numbers, bridges and namespaces that it protects. */
     private static final Path LOCK_FILE = Path.of("/run/belay-lab.lock");
 
     private static final ReentrantLock IN_PROCESS_LOCK = new ReentrantLock();
@@ -46,7 +49,6 @@ final class LabStore {
         }
     }
 
-    /** {@code BELAY_LAB_HOME}, else {@code /var/lib/belay/lab}. */
     static Path defaultHome() {
         var configured = System.getenv("BELAY_LAB_HOME");
         return Path.of(configured == null || configured.isBlank() ? "/var/lib/belay/lab" : configured);
@@ -64,7 +66,10 @@ final class LabStore {
         return directory(lab).resolve(node);
     }
 
-    /** Held only while the machine's labs are looked at and changed, never while waiting. */
+    /**
+     * Guards reads and updates of this machine's labs. It must be held only briefly, because all
+     * labs share it.
+     */
     interface Lock extends AutoCloseable {
         @Override
         void close();
@@ -95,7 +100,7 @@ final class LabStore {
         }
     }
 
-    /** All names that have a folder. */
+    /** Returns the names of all lab directories, including incomplete ones. */
     List<String> labNames() {
         if (!Files.isDirectory(home)) {
             return List.of();
@@ -110,7 +115,7 @@ final class LabStore {
         }
     }
 
-    /** Absent: there is no such lab, or only a part of its files. */
+    /** Returns empty if the lab's state file is missing or corrupt. */
     Optional<LabState> read(String lab) {
         return read(directory(lab));
     }

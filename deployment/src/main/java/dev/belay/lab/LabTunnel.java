@@ -7,7 +7,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 
-/** Gives the nodes of a lab keys, and each the others' public halves, before they start. */
+/**
+ * Sets up the encrypted tunnel between the nodes of a {@link Lab} before they start. This class
+ * creates each node's key pair and distributes the public keys.
+ */
 record LabTunnel(LabHandle lab) {
 
     void configure(LabState state) {

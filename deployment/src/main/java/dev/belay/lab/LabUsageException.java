@@ -1,6 +1,6 @@
 package dev.belay.lab;
 
-/** What was asked for is wrong in itself, whatever the lab and the machine are like. */
+/** Thrown when the arguments of a {@link Lab} operation are invalid. */
 final class LabUsageException extends LabException {
     private static final long serialVersionUID = 1;
 

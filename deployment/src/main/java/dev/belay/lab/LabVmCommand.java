@@ -9,6 +9,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
+/** Implements {@code belay lab vm}, which creates a test VM. */
 @Command(
         name = "vm",
         description = {
@@ -63,11 +64,11 @@ final class LabVmCommand implements Callable<Integer> {
                     "How long to wait for the guest, and then for lockstep (default: ${DEFAULT-VALUE}).")
     private int timeoutSeconds;
 
+    /** Returns whether the VM will run on two servers at once. */
     private boolean isLockstep() {
         return level.equalsIgnoreCase("system");
     }
 
-    /** Whether two servers are to have the VM's disks. */
     private boolean needsMirroredDisk() {
         return !level.equalsIgnoreCase("restart");
     }
@@ -76,7 +77,6 @@ final class LabVmCommand implements Callable<Integer> {
         return needsMirroredDisk() ? TestVm.Disk.MIRRORED : TestVm.Disk.EPHEMERAL;
     }
 
-    /** Refuses a disk that two servers cannot have before the VM exists. */
     private TestVm.Disk requireSupportedDisk(TestVm.Disk kind) {
         if (needsMirroredDisk() && kind != TestVm.Disk.MIRRORED && kind != TestVm.Disk.NONE) {
             throw new LabUsageException(

@@ -11,7 +11,10 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** Bringing labs up, looking at them, taking them down. */
+/**
+ * The {@code belay lab} subcommands that start, inspect and remove a local test cluster ({@link
+ * Lab}).
+ */
 final class LifecycleCommands {
     private LifecycleCommands() {}
 

@@ -6,8 +6,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * The demo's finale: a VM on two servers, one TCP connection, thousands of replies. A server loses
- * power, returns and loses it again, then the other one does, and nobody notices.
+ * The second part of {@link Demo}. A VM runs in lockstep on two servers, a primary and a secondary.
+ * A client's TCP connection to the VM survives three power cuts.
  */
 record LockstepDemo(Lab lab, Consumer<String> output) {
     private static final String VM = "twin";
@@ -51,7 +51,7 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
         }
     }
 
-    /** Cuts a server's power and gives it back; the other server has the VM all the while. */
+    /** Cuts and restores a server's power while the VM keeps running on the other server. */
     private void powerCycle(String server, SteadyClient client) {
         var wasPrimary = vmField("primary").equals(server);
         client.resetLongestWait();
@@ -84,8 +84,8 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
     }
 
     /**
-     * Throws if the client noticed anything. Each reply carries its number, so one that is lost or
-     * comes twice counts as wrong.
+     * Throws if the client saw an error. Replies are numbered, so lost and duplicate replies count
+     * as errors.
      */
     private static SteadyClient.Stats requireErrorFree(SteadyClient.Stats stats) {
         if (!stats.isErrorFree()) {

@@ -3,7 +3,7 @@ package dev.belay.lab;
 import java.nio.file.Path;
 import java.util.stream.Collectors;
 
-/** The file {@code belay.conf} of one node of a lab. */
+/** Generates the {@code belay.conf} of a node in a {@link Lab}. */
 record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
 
     String render() {
@@ -76,8 +76,8 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
     }
 
     /**
-     * Where nodes note whether lockstep works here. It is kept with what {@code ./belay} has
-     * fetched, and so outlives all labs.
+     * Returns the directory in which nodes cache the result of their QEMU self-test. The directory
+     * is outside the lab, so that later labs reuse the result.
      */
     private static String selfTestDirectory() {
         var cache = System.getenv("BELAY_CACHE");
@@ -88,7 +88,6 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
         return directory.toAbsolutePath().resolve("proofs").toString();
     }
 
-    /** The settings of the fence agents, one for each server, or none. */
     private String fenceAgentSettings() {
         if (lab.fence() == FenceBehavior.OFF) {
             return "    # none";

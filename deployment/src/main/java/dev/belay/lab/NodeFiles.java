@@ -24,7 +24,10 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** A node's folder in the lab, and how the node is started from it. */
+/**
+ * Manages the directory of a node in a {@link Lab}, and launches the node. A supervisor script
+ * restarts the node's JVM whenever the JVM exits.
+ */
 record NodeFiles(Path directory) {
     private static final String SUPERVISOR = "supervise.sh";
     private static final String FENCE_AGENT = "fence.sh";
@@ -33,7 +36,7 @@ record NodeFiles(Path directory) {
     private static final String CLOCK_LIBRARY = "clock.so";
     private static final int MAX_LAUNCH_POLLS = 3000;
 
-    /** The flags that were best for a whole node: small, quick to start, with no warning lines. */
+    /** Tuned for low memory use, fast startup and no JVM warnings. */
     private static final List<String> JAVA_FLAGS =
             List.of(
                     "-Xms48m",
@@ -56,11 +59,11 @@ record NodeFiles(Path directory) {
                     "--sun-misc-unsafe-memory-access=allow");
 
     /**
-     * The command of a real node: this JVM's own java on the jars beside this class.
+     * Returns the command that starts a node with the same JDK and Belay build as this process.
      *
-     * <p>{@code BELAY_JAVA_OPTS} come last among the flags, and win; {@code BELAY_LIB} names
-     * another folder of jars; an AOT cache {@code belay.aot} beside that folder is used. {@code
-     * BELAY_NODE_PROGRAM} replaces the whole command (words between blanks).
+     * <p>{@code BELAY_JAVA_OPTS} overrides JVM flags, and {@code BELAY_LIB} selects another jar
+     * directory. The node uses the AOT cache {@code belay.aot} if that file exists next to the jar
+     * directory. {@code BELAY_NODE_PROGRAM} replaces the whole command, and is split at whitespace.
      */
     static List<String> nodeCommand() {
         var override = argsFromEnvironment("BELAY_NODE_PROGRAM");
@@ -80,13 +83,16 @@ record NodeFiles(Path directory) {
         return command;
     }
 
-    /** The command line of that program; its words are to be added. */
+    /** Returns the command that runs {@code belay}, without arguments. */
     static List<String> cliCommand() {
         var command = nodeCommand();
         return command.subList(0, command.indexOf("dev.belay.Main") + 1);
     }
 
-    /** All jars, in the launcher's order: the AOT cache fits no other. */
+    /**
+     * Sorts the jars like the {@code belay} launcher script, because the AOT cache is valid for
+     * only one class path order.
+     */
     private static String classPath(Path jarDirectory) {
         try (var files = Files.list(jarDirectory)) {
             return files.map(Path::toString)
@@ -126,7 +132,7 @@ record NodeFiles(Path directory) {
                                     .getCodeSource()
                                     .getLocation()
                                     .toURI());
-            // A folder of classes: a build from the sources, whose jars go to target/lib.
+            // A directory of classes indicates a source build, whose jars are in target/lib.
             return Files.isDirectory(source)
                     ? source.resolve("../../../target/lib")
                     : source.resolveSibling(".");
@@ -143,7 +149,7 @@ record NodeFiles(Path directory) {
         return directory.resolve("data");
     }
 
-    /** Where the disks of the node's VMs are, if they have a disk of their own. */
+    /** Returns the mount point of the node's dedicated VM disk, if it has one. */
     Optional<Path> diskMountPoint() {
         var disks = new LabDisks(Objects.requireNonNull(directory.getParent()));
         var name = String.valueOf(directory.getFileName());
@@ -158,7 +164,7 @@ record NodeFiles(Path directory) {
         return directory.resolve("belay.conf");
     }
 
-    /** Does to the folder what a machine's boot does: /run is empty, the rest as it was. */
+    /** Prepares the directory as after a reboot: the run directory is emptied, and data is kept. */
     void prepareBoot(LabState lab, LabState.Node node) {
         try {
             LabStore.deleteTree(runDirectory());
@@ -188,12 +194,10 @@ record NodeFiles(Path directory) {
         }
     }
 
-    /** Where this node finds the agents that fence the others. */
     Path fenceAgent(FenceBehavior fence) {
         return directory.resolve(fence == FenceBehavior.MISSING ? "no-such-agent" : FENCE_AGENT);
     }
 
-    /** Another node's folder. */
     Path directoryOf(String node) {
         return directory.resolveSibling(node);
     }
@@ -202,7 +206,7 @@ record NodeFiles(Path directory) {
         return directory.resolve("off");
     }
 
-    /** Whether its power is cut, by {@code lab kill} or by a fence agent. */
+    /** Returns whether the node is powered off. */
     boolean isOff() {
         return Files.exists(offMarker());
     }
@@ -215,7 +219,10 @@ record NodeFiles(Path directory) {
         return directory.resolve("stopping");
     }
 
-    /** From now on the node's systemd says that the machine stops, until it boots. */
+    /**
+     * Makes the node's fake {@code systemctl} report that the machine is shutting down. The next
+     * boot resets this state.
+     */
     void markStopping() {
         createMarker(stoppingMarker());
     }
@@ -232,12 +239,15 @@ record NodeFiles(Path directory) {
         return Files.exists(prebuiltClockLibrary()) || Shell.isInstalled("gcc");
     }
 
-    /** The library of an installed copy, as its machine may have no compiler. */
+    /**
+     * Returns the path of the fake clock library. The Belay package includes it, because the user's
+     * machine may have no compiler.
+     */
     private static Path prebuiltClockLibrary() {
         return configuredJarDirectory().toAbsolutePath().normalize().resolveSibling(CLOCK_LIBRARY);
     }
 
-    /** Gives the node, from its next start on, a wall clock that can be {@link #setClockOffset set}. */
+    /** Gives the node an adjustable wall clock, effective at its next start. */
     void installFakeClock() {
         var library = directory.resolve(CLOCK_LIBRARY);
         var prebuilt = prebuiltClockLibrary();
@@ -265,9 +275,7 @@ record NodeFiles(Path directory) {
         setClockOffset(Duration.ZERO);
     }
 
-    /**
-     * Sets the node's clock. That writes the file in place, as the node's processes have it mapped.
-     */
+    /** Writes the offset in place, because the node's processes have the file memory-mapped. */
     void setClockOffset(Duration offset) {
         var nanos =
                 ByteBuffer.allocate(Long.BYTES)
@@ -282,7 +290,6 @@ record NodeFiles(Path directory) {
         }
     }
 
-    /** Whether the node was started with a clock of its own. */
     boolean hasFakeClock() {
         return Files.exists(clockOffsetFile());
     }
@@ -291,7 +298,7 @@ record NodeFiles(Path directory) {
         return directory.resolve("clock");
     }
 
-    /** Starts the supervisor, and with it the node, in the node's namespace. */
+    /** Starts the supervisor in the node's namespace. The supervisor then starts the JVM. */
     void launch(LabState lab, LabState.Node node) {
         try {
             Files.deleteIfExists(directory.resolve("supervisor.pid"));
@@ -324,7 +331,7 @@ record NodeFiles(Path directory) {
         command.addAll(lab.program());
         command.add(config().toString());
         Shell.startDetached(log(), lab.environment(), command);
-        // From here on the node counts as started, so that a second start sees the first.
+        // Wait for the PID file, so that a subsequent start request finds the node running.
         for (int polls = 0; jvmPid().isEmpty(); polls++) {
             if (polls == MAX_LAUNCH_POLLS) {
                 throw new LabException(
@@ -334,7 +341,6 @@ record NodeFiles(Path directory) {
         }
     }
 
-    /** The process that keeps the JVM running. */
     OptionalLong supervisorPid() {
         return readNumber("supervisor.pid");
     }
@@ -343,7 +349,7 @@ record NodeFiles(Path directory) {
         return readNumber("jvm.pid");
     }
 
-    /** How often the JVM was started since the node was. */
+    /** Returns how many times the supervisor has started the JVM. */
     long startCount() {
         return readNumber("starts").orElse(0);
     }
@@ -365,10 +371,11 @@ record NodeFiles(Path directory) {
         }
     }
 
-    /** The environment of a node. One that is started later finds the same as the first one did. */
+    /** Captures the nodes' environment, so that nodes started later get the same variables. */
     static Map<String, String> environment(Map<String, String> overrides) {
         var variables = new java.util.TreeMap<>(belayEnvironment());
-        // The launcher does so, too: in the locale C Java takes files' names for ASCII.
+        // Set the same locale as the launcher script. In the C locale, Java treats file names as
+        // ASCII.
         variables.put("LC_ALL", "C.UTF-8");
         variables.putAll(overrides);
         return variables;

@@ -15,8 +15,8 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * The processes of one node: all that are in its network namespace, whoever started them. QEMUs,
- * leashes and storage daemons outlive the node's JVM, but do not leave that namespace.
+ * Finds and signals all processes in the network namespace of a {@link Lab} node. They include
+ * QEMU, watchdog and storage processes, which outlive the node's JVM.
  */
 record NodeProcesses(String namespace) {
     private static final Path NETNS_DIRECTORY = Path.of("/run/netns");
@@ -24,29 +24,30 @@ record NodeProcesses(String namespace) {
     private static final int MAX_EXIT_POLLS = 20;
 
     /**
-     * A process.
-     *
-     * @param state as the kernel's one letter says: R, S, D, T (stopped), …
-     * @param startTimeTicks clock ticks (10 ms) from the machine's boot to its start
-     * @param commandLine words separated by blanks
+     * An entry of the process table.
+     * @param state the kernel's state letter, such as R, S, D or T (stopped)
+     * @param startTimeTicks the start time, in 10 ms ticks since boot
+     * @param commandLine the arguments, separated by spaces
      */
     record ProcessInfo(long pid, char state, long startTimeTicks, String commandLine) {
         boolean isStopped() {
             return state == 'T' || state == 't';
         }
 
-        /** Whether it encrypts the node's tunnel, where this machine's kernel cannot. */
+        /**
+         * Returns whether this is the daemon that encrypts cluster traffic when the kernel lacks
+         * the required module.
+         */
         boolean isTunnelDaemon() {
             return commandLine.endsWith(" belay0");
         }
     }
 
-    /** Whether the namespace is there at all. */
     boolean namespaceExists() {
         return Files.exists(NETNS_DIRECTORY.resolve(namespace));
     }
 
-    /** Namespaces of this machine by name. */
+    /** Returns the names of this machine's network namespaces. */
     static List<String> namespaces() {
         if (!Files.isDirectory(NETNS_DIRECTORY)) {
             return List.of();
@@ -80,7 +81,7 @@ record NodeProcesses(String namespace) {
                 return;
             }
             var stat = Files.readString(entry.resolve("stat"), StandardCharsets.ISO_8859_1);
-            // The program's name, in brackets, may hold blanks and brackets itself.
+            // The program name is in parentheses, and may itself contain spaces and parentheses.
             var fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
             var state = fields[0].charAt(0);
             if (state == 'Z' || state == 'X') {
@@ -97,11 +98,14 @@ record NodeProcesses(String namespace) {
                             Long.parseLong(fields[19]),
                             commandLine));
         } catch (IOException e) {
-            // The process ended while it was being looked at.
+            // The process exited in the meantime.
         }
     }
 
-    /** The text by which the kernel names this namespace in /proc/PID/ns/net; empty: gone. */
+    /**
+     * Returns the target of /proc/PID/ns/net for this namespace, or "" if the namespace does not
+     * exist.
+     */
     private String namespaceLink() {
         var path = NETNS_DIRECTORY.resolve(namespace);
         try {
@@ -113,7 +117,10 @@ record NodeProcesses(String namespace) {
         }
     }
 
-    /** Without what does a kernel's work here, and lives as long as one. */
+    /**
+     * Excludes the tunnel daemon because it replaces a kernel module, which process faults would
+     * not affect.
+     */
     private List<ProcessInfo> allExceptTunnelDaemon() {
         return all().stream().filter(process -> !process.isTunnelDaemon()).toList();
     }
@@ -123,18 +130,16 @@ record NodeProcesses(String namespace) {
     }
 
     /**
-     * SIGKILL to everything but the kernel, until nothing is left.
-     *
-     * @return just before the first signal
+     * Kills all processes except the tunnel daemon, and waits for them to exit.
+     * @return the time just before the first signal
      */
     Instant killAllExceptTunnelDaemon() {
         return kill(allExceptTunnelDaemon(), process -> !process.isTunnelDaemon(), () -> {});
     }
 
     /**
-     * SIGKILL to everything, until nothing is left.
-     *
-     * @param afterSignal runs once all have their signal
+     * Kills all processes, and waits for them to exit.
+     * @param afterSignal runs after the signals are sent and before the wait
      */
     Instant kill(Runnable afterSignal) {
         return kill(all(), _ -> true, afterSignal);
@@ -145,7 +150,8 @@ record NodeProcesses(String namespace) {
         var killedAt = Instant.now();
         signal("KILL", pids);
         afterSignal.run();
-        // These looks cost little, as whoever measures what follows needs the processors, too.
+        // Poll the known PIDs first. Scanning /proc is expensive, and would distort measured
+        // failover times.
         for (var i = 0; i < MAX_EXIT_POLLS && isAnyAlive(pids); i++) {
             Shell.sleep(10);
         }
@@ -158,17 +164,18 @@ record NodeProcesses(String namespace) {
                 .anyMatch(pid -> ProcessHandle.of(pid).filter(ProcessHandle::isAlive).isPresent());
     }
 
-    /** SIGSTOP to everything, until nothing moves. */
+    /**
+     * Sends SIGSTOP to all processes except the tunnel daemon, and waits until they have stopped.
+     */
     void pause() {
         signalUntilNoneMatch("stopped", "STOP", process -> !process.isStopped() && !process.isTunnelDaemon());
     }
 
-    /** SIGCONT to everything. */
     void resume() {
         signalUntilNoneMatch("resumed", "CONT", ProcessInfo::isStopped);
     }
 
-    /** SIGKILL to one, until it is gone. */
+    /** Kills one process, and waits for it to exit. */
     void kill(long pid) {
         signalUntilNoneMatch("killed", "KILL", process -> process.pid == pid);
     }
@@ -191,15 +198,14 @@ record NodeProcesses(String namespace) {
 
     private static void signal(String signal, List<Long> pids) {
         if (signal.equals("KILL")) {
-            // No other program sends the signals: it would take longer to start than they have to
-            // live.
+            // Kill directly, because starting a shell would delay the signals.
             pids.forEach(pid -> ProcessHandle.of(pid).ifPresent(ProcessHandle::destroyForcibly));
             return;
         }
         var args = new ArrayList<String>(List.of("-c", "kill -s \"$0\" \"$@\"", signal));
         pids.forEach(pid -> args.add(Long.toString(pid)));
         args.addFirst("sh");
-        // One of them may have ended meanwhile, so the caller looks again.
+        // Ignore failures: a process may have exited, and the caller checks again.
         Shell.tryRun("", args.toArray(String[]::new));
     }
 }

@@ -12,20 +12,19 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** Runs the commands of the system that the lab is made of, and says what went wrong with them. */
+/** Runs external commands for a {@link Lab}, and reports failures as {@link LabException}. */
 final class Shell {
     private static final long TIMEOUT_SECONDS = 30;
 
     private Shell() {}
 
-    /** What a command printed, and its exit code. */
     record Result(int exitCode, String out, String err) {
         boolean isOk() {
             return exitCode == 0;
         }
     }
 
-    /** Runs a command that must succeed, and returns what it printed. */
+    /** Runs a command that must succeed, and returns its standard output. */
     static String run(String... args) {
         return runWithInput("", args);
     }
@@ -71,7 +70,7 @@ final class Shell {
         }
     }
 
-    /** Starts a process that outlives this one: own session, no terminal, output to a file. */
+    /** Starts a process in a new session, so that it outlives this process. */
     static void startDetached(Path log, Map<String, String> environment, List<String> args) {
         var command = new java.util.ArrayList<String>();
         command.add("setsid");
@@ -95,7 +94,6 @@ final class Shell {
         }
     }
 
-    /** Whether a program of that name is on the search path. */
     static boolean isInstalled(String program) {
         var path = System.getenv().getOrDefault("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
         for (var directory : path.split(":")) {
@@ -106,7 +104,6 @@ final class Shell {
         return false;
     }
 
-    /** Waits a little between two looks at something. */
     static void sleep(long millis) {
         try {
             Thread.sleep(millis);

@@ -7,11 +7,11 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * Somebody who holds one connection to a guest through everything that happens: asks, waits for the
- * reply, and asks again 20 ms after that. It never connects again, so that a lost connection shows.
+ * Measures a guest's outages by sending one request at a time over a single connection. The client
+ * never reconnects, because that would hide a lost connection.
  */
 public final class SteadyClient implements AutoCloseable {
-    /** Longer than any failover; a reply that takes longer is lost. */
+    /** Exceeds the duration of any failover. */
     public static final Duration REPLY_TIMEOUT = Duration.ofSeconds(60);
 
     private static final Duration DEFAULT_INTERVAL = Duration.ofMillis(20);
@@ -27,23 +27,19 @@ public final class SteadyClient implements AutoCloseable {
     private long wrongReplies;
     private long longestWaitNanos;
 
-    /** When the line was sent whose reply is awaited. */
+    /** The send time of the pending request, if any. */
     private OptionalLong sentAtNanos = OptionalLong.empty();
 
     private Optional<String> failure = Optional.empty();
 
     /**
-     * Talks to the test guest.
-     *
-     * @throws LabException if nobody answers there
+     * Connects to the test guest's echo service.
+     * @throws LabException if the connection fails
      */
     public SteadyClient(String address) {
         this(address, DEFAULT_INTERVAL);
     }
 
-    /**
-     * @param interval between a reply and the next line
-     */
     SteadyClient(String address, Duration interval) {
         this(new InetSocketAddress(address, EchoConnection.PORT), interval);
     }
@@ -53,7 +49,8 @@ public final class SteadyClient implements AutoCloseable {
     }
 
     /**
-     * @param interval between a reply and the next question
+     * Starts sending requests.
+     * @param interval the delay between a reply and the next request
      */
     public SteadyClient(GuestConnection connection, Duration interval) {
         this.connection = connection;
@@ -71,10 +68,10 @@ public final class SteadyClient implements AutoCloseable {
     }
 
     /**
-     * What was seen so far.
-     *
-     * @param wrongReplies replies that were not the next one expected
-     * @param longestWait wait for a reply since the last {@link #resetLongestWait}, also one that goes on
+     * The results so far.
+     * @param wrongReplies the number of replies that differed from the expected reply
+     * @param longestWait the longest wait for a reply since {@link #resetLongestWait}, including a
+     * wait that is still in progress
      * @param failure why the connection ended, if it did
      */
     public record Stats(long replies, long wrongReplies, Duration longestWait, Optional<String> failure) {
@@ -88,7 +85,9 @@ public final class SteadyClient implements AutoCloseable {
         return new Stats(replies, wrongReplies, Duration.ofNanos(Math.max(longestWaitNanos, pendingNanos)), failure);
     }
 
-    /** What was seen after some more replies: whatever the client waits for now is over then. */
+    /**
+     * Waits for several more replies, so that the result covers the whole of any current outage.
+     */
     public synchronized Stats awaitSettledStats() {
         var targetReplies = replies + REPLIES_UNTIL_SETTLED;
         while (replies < targetReplies && failure.isEmpty() && !closed) {
@@ -102,12 +101,11 @@ public final class SteadyClient implements AutoCloseable {
         return stats();
     }
 
-    /** From now on the longest wait is counted anew. */
     public synchronized void resetLongestWait() {
         longestWaitNanos = 0;
     }
 
-    /** Asks nothing more, and returns what was seen once the last reply is there. */
+    /** Stops sending, waits for the last reply and returns the results. */
     public Stats finish() {
         finishing = true;
         try {

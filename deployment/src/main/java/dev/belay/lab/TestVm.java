@@ -7,11 +7,12 @@ import java.nio.file.Path;
 import java.util.Locale;
 
 /**
- * A VM of the small test guest: it answers on port 9 once it is up and echoes lines on port 7.
- *
- * @param level {@code RESTART}, {@code COMPONENT} or {@code SYSTEM}
- * @param bootsGuest false: QEMU starts with nothing to boot, and costs next to nothing
- * @param bootTimeout how long to wait till the guest answers; zero: do not wait
+ * A VM that runs the small test guest, which responds on port 9 once booted and echoes lines on
+ * port 7.
+ * @param level the protection level: {@code RESTART}, {@code COMPONENT} or {@code SYSTEM}
+ * @param bootsGuest if false, QEMU starts without a guest and uses almost no resources
+ * @param bootTimeout how long to wait for the guest to respond; zero skips the wait
+ * @param fastPath the value of the disk's {@code fastPath} option
  */
 public record TestVm(
         String name,
@@ -27,13 +28,12 @@ public record TestVm(
     private static final int DISK_MIB = 64;
     private static final java.time.Duration DEFAULT_BOOT_TIMEOUT = java.time.Duration.ofSeconds(60);
 
-    /** What the guest finds as its disk. */
     public enum Disk {
-        /** A file that all servers see. */
+        /** A file on storage that all servers share. */
         SHARED,
         /** An empty disk at each start. */
         EPHEMERAL,
-        /** A file on each server that has the VM; Belay keeps them alike. */
+        /** A file that Belay replicates between the VM's servers. */
         MIRRORED,
         NONE
     }
@@ -43,7 +43,6 @@ public record TestVm(
         level = level.toUpperCase(Locale.ROOT);
     }
 
-    /** A VM at level RESTART with 128 MiB and an empty disk, which is waited for up to a minute. */
     public static TestVm of(String name) {
         return new TestVm(name, "RESTART", 128, Disk.EPHEMERAL, true, DEFAULT_BOOT_TIMEOUT, false);
     }
@@ -60,7 +59,7 @@ public record TestVm(
         return new TestVm(name, level, memoryMib, newDisk, bootsGuest, bootTimeout, fastPath);
     }
 
-    /** The same without a guest, for when it matters only that QEMU runs. Nobody waits for it. */
+    /** Returns a copy that boots nothing, for tests that only need a running QEMU. */
     public TestVm withoutGuest() {
         return new TestVm(name, level, memoryMib, disk, false, java.time.Duration.ZERO, fastPath);
     }
@@ -73,7 +72,7 @@ public record TestVm(
         return new TestVm(name, level, memoryMib, disk, bootsGuest, bootTimeout, enabled);
     }
 
-    /** The request that creates it, in the words of the API. */
+    /** Returns the body of the API request that creates this VM. */
     ObjectNode spec(LabState lab, String address, Path sharedDirectory) {
         var spec = LabStore.JSON.createObjectNode();
         spec.put("name", name);
@@ -113,10 +112,9 @@ public record TestVm(
     }
 
     /**
-     * Lets the VM boot the test guest. That needs {@code no_timer_check}: an emulated guest on a
-     * busy machine gets too little of a processor, while its kernel tries the timer, to hear it; it
-     * then ends with "IO-APIC + timer doesn't work". With {@code cryptomgr.notests} it boots a
-     * tenth sooner, as its kernel does not test its ciphers.
+     * Configures the VM to boot the test guest. Without {@code no_timer_check}, an emulated guest
+     * on a busy machine can miss timer interrupts and panic with "IO-APIC + timer doesn't work".
+     * {@code cryptomgr.notests} skips the cipher self-tests, which saves 10% of the boot time.
      */
     private void addBootOptions(ObjectNode spec, LabState lab, String address) {
         spec.put("kernel", bootFile(lab, "BELAY_GUEST_KERNEL"));
@@ -132,7 +130,7 @@ public record TestVm(
                         + LabPlan.gateway(lab.number()));
     }
 
-    /** Makes the file of a shared disk, all of its blocks allocated, unless it is there. */
+    /** Creates and preallocates the shared disk's file, unless the file exists. */
     void createSharedDisk(Path sharedDirectory) {
         if (disk != Disk.SHARED || Files.exists(sharedDiskFile(sharedDirectory))) {
             return;

@@ -3,7 +3,7 @@ package dev.belay.lab;
 import java.io.PrintStream;
 import java.util.Locale;
 
-/** Progress for people: one line per fact, with the seconds since the command was given. */
+/** Prints progress lines, each prefixed with the seconds since the command started. */
 public final class TimedProgress implements LabOptions.ProgressListener {
     private final PrintStream out;
     private final long startNanos = System.nanoTime();

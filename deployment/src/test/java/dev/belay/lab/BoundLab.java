@@ -3,11 +3,17 @@ package dev.belay.lab;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Brings up a lab that belongs to this process, and sits there to be killed. */
+/**
+ * A helper program for testing the cleanup of abandoned labs. It starts a {@link Lab} that is bound
+ * to its process, and sleeps until the test kills the process.
+ */
 final class BoundLab {
     private BoundLab() {}
 
-    /** Words: home, name, then the command of a node. */
+    /**
+     * Expects these arguments: the parent directory of the lab, the lab name, and the command that
+     * starts a node.
+     */
     public static void main(String[] args) {
         var lab =
                 Lab.up(

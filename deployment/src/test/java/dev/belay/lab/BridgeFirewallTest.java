@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Needs root. */
+/** Tests {@link BridgeFirewall} against the real iptables, and therefore requires root. */
 @Tag("tools")
 class BridgeFirewallTest {
     private static final String BRIDGE = "blyc-test";

@@ -22,10 +22,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** What becomes of real files and cables when a part of a node fails. Needs root. */
+/**
+ * Tests the disk and network uplink faults that a {@link Lab} injects into its server alpha. The
+ * file systems and links are real, so these tests require root.
+ */
 @Tag("tools")
 class ComponentFaultTest extends FakeNodeLabFixture {
-    /** Classes that run side by side have labs of their own names. */
+    /** Must differ from the lab names in other test classes, which run in parallel. */
     private static final String LAB_NAME = "part-test";
 
     private static final int BLOCK_SIZE = 4096;
@@ -48,7 +51,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
             assertThatThrownBy(() -> writeBlock(channel, 1, 'b')).isInstanceOf(IOException.class);
             assertThatThrownBy(() -> Files.createFile(lab.disksDirectory("alpha").resolve("new")))
                     .isInstanceOf(IOException.class);
-            // The node's own data are on another disk.
+            // The node's data directory is on another disk, so it stays writable.
             Files.writeString(lab.dataDirectory("alpha").resolve("journal"), "still writable");
             awaitAllReady(lab);
             assertThat(lab.status().nodes().getFirst().faults()).containsExactly(fault);
@@ -57,7 +60,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
 
             assertThat(lab.repair("alpha", Component.DISK)).containsExactly(fault);
 
-            // As the node's processes see it, while one still has a file open on the broken one.
+            // The node sees the repaired disk, although a file is still open on the failed mount.
             assertThat(runOnAlpha(lab, "head -c 1 " + testFile(lab))).isEqualTo("a");
             runOnAlpha(lab, "echo b >" + testFile(lab));
             assertThat(testFile(lab)).hasContent("b");
@@ -158,7 +161,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
         }
     }
 
-    /** In chaos a disk's fault may end just when its server is to lose its power. */
+    /** Concurrent repairs occur in chaos tests, where faults overlap. */
     @Test
     void onlyOneOfTwoConcurrentRepairsTakesEffect() throws IOException {
         try (var lab = Lab.up(options(LAB_NAME))) {
@@ -179,11 +182,14 @@ class ComponentFaultTest extends FakeNodeLabFixture {
         }
     }
 
-    /** Chaos does not mend a fault that was refused. */
+    /**
+     * The rollback is needed because callers repair only faults that were injected successfully.
+     */
     @Test
     void failedInjectionIsRolledBack() throws IOException {
         try (var lab = Lab.up(options(LAB_NAME))) {
-            // The file that fills the disk cannot be made where a folder has its name.
+            // DISK_FULL works by creating a huge file named "filler". A directory of that name
+            // makes the injection fail.
             var filler = Files.createDirectory(lab.disksDirectory("alpha").resolve("filler"));
 
             assertThatThrownBy(() -> lab.fail("alpha", ComponentFault.DISK_FULL))
@@ -204,7 +210,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
         }
     }
 
-    /** As in a container. */
+    /** Simulates a container without loop devices. */
     @Test
     void labRunsWithoutDedicatedDisksWhenMountingFails() throws Exception {
         var command =
@@ -236,7 +242,8 @@ class ComponentFaultTest extends FakeNodeLabFixture {
             assertThatThrownBy(() -> lab.fail("alpha", ComponentFault.DISK_ERROR))
                     .isInstanceOf(LabException.class)
                     .hasMessageContainingAll("alpha has no dedicated VM disk", "`mount");
-            // While it has an owner, nobody else removes it.
+            // Remove the lab before killing its owner process. Otherwise a parallel test could
+            // remove it concurrently as abandoned.
             lab.down();
         } finally {
             process.destroyForcibly().waitFor();
@@ -277,7 +284,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
             lab.repair("alpha", Component.UPLINK);
 
             lab.awaitReady("alpha", TIMEOUT);
-            // The kernel asks for a neighbour that did not answer only once a second.
+            // The kernel retries a failed ARP lookup only once a second.
             awaitCondition(() -> canConnect(lab, "alpha", "bravo"));
         }
     }
@@ -312,7 +319,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
         return lab.disksDirectory("alpha").resolve("file");
     }
 
-    /** As QEMU has a guest's disk open. */
+    /** Opens the file with direct I/O, like QEMU. */
     private static FileChannel openTestFile(Lab lab) throws IOException {
         return FileChannel.open(
                 testFile(lab),
@@ -350,12 +357,12 @@ class ComponentFaultTest extends FakeNodeLabFixture {
         }
     }
 
-    /** It may wait for ever. */
+    /** Uses a daemon thread, because the task may block forever. */
     private static void startDaemon(Runnable task) {
         Thread.ofPlatform().daemon().start(task);
     }
 
-    /** In a process that sees what the node's own see. */
+    /** Runs a script in the node's mount namespace. */
     private static String runOnAlpha(Lab lab, String script) {
         var jvmPid = lab.status().nodes().getFirst().jvmPid().orElseThrow();
         return Shell.run("nsenter", "--target", Long.toString(jvmPid), "--mount", "sh", "-c", script);
@@ -372,7 +379,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
                 .strip();
     }
 
-    /** Over the clients' network. */
+    /** Tries a TCP connection over the client network. */
     private static boolean canConnect(Lab lab, String from, String to) {
         return Shell.tryRun(
                         "",

@@ -17,8 +17,8 @@ import java.util.concurrent.Executors;
 import java.util.regex.Pattern;
 
 /**
- * Looks like a node from outside: a process with a configuration file that says when it is ready,
- * and that keeps a connection to every other node.
+ * A fake node process that reads a node's configuration, passes the readiness check and keeps a
+ * connection to every other node.
  */
 final class FakeLabNode {
     private static final int PEER_PORT = 7355;
@@ -92,7 +92,9 @@ final class FakeLabNode {
                 });
     }
 
-    /** Prints every datagram, to show what still arrives. */
+    /**
+     * Prints each received datagram, so that tests can check which traffic a network fault blocks.
+     */
     private static void logDatagrams(String address) throws IOException {
         var socket = new DatagramSocket(PEER_PORT, InetAddress.getByName(address));
         Thread.ofPlatform()
@@ -118,7 +120,7 @@ final class FakeLabNode {
     private static void stayConnected(String address) {
         while (true) {
             try (var socket = new Socket(InetAddress.getByName(address), PEER_PORT)) {
-                // Nobody ever writes: this returns when the other kernel says that it is over.
+                // Peers never write, so this returns only when the connection is closed.
                 var result = socket.getInputStream().read();
                 System.out.println("connection to " + address + " ended: " + result);
             } catch (IOException e) {

@@ -12,7 +12,10 @@ import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 
-/** A folder for labs whose nodes are stand-ins; whatever a test leaves up is taken down. */
+/**
+ * A base class for tests of a {@link Lab} whose nodes are {@link FakeLabNode} processes. It keeps
+ * the labs in a temporary directory, and removes them after each test.
+ */
 abstract class FakeNodeLabFixture {
     static final Duration TIMEOUT = Duration.ofMinutes(2);
 
@@ -52,7 +55,10 @@ abstract class FakeNodeLabFixture {
                 mainClass);
     }
 
-    /** Leaves a process of alpha that waits for its disk, which hangs. */
+    /**
+     * Starts a process that writes to the disk of server alpha, and waits until the write blocks.
+     * The disk must already be frozen.
+     */
     void blockProcessOnDisk(Lab lab) {
         var file = lab.disksDirectory("alpha").resolve("blocked-write").toString();
         Shell.startDetached(
@@ -67,7 +73,6 @@ abstract class FakeNodeLabFixture {
                                                 && process.commandLine().startsWith("touch")));
     }
 
-    /** Loop devices on files below a folder. */
     static List<String> loopDeviceFilesUnder(Path directory) {
         return Shell.run("losetup", "--list", "--noheadings", "--output", "BACK-FILE")
                 .lines()
@@ -75,7 +80,7 @@ abstract class FakeNodeLabFixture {
                 .toList();
     }
 
-    /** A node may be late, on a busy machine for a second and more. */
+    /** Polls, because a health check can time out on a busy machine. */
     static void awaitAllReady(Lab lab) {
         awaitCondition(() -> lab.status().isReady());
     }

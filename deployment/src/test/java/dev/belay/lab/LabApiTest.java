@@ -20,7 +20,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Orders to a node that ends while it hears them, with another one beside it. */
+/**
+ * Tests the retries of {@link LabApi}. The first node drops every connection in mid-request, and
+ * the second node is healthy.
+ */
 class LabApiTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
 
@@ -86,7 +89,9 @@ class LabApiTest {
         assertThat(receivedMethods).isEmpty();
     }
 
-    /** As a server's address does that was cut from power and is on again. */
+    /**
+     * Reuse is unsafe, because a pooled connection breaks silently when the server is power-cycled.
+     */
     @Test
     void postDoesNotReuseEarlierConnection() throws IOException {
         try (var server = new ServerSocket(0, 50, LOOPBACK)) {
@@ -99,7 +104,7 @@ class LabApiTest {
         }
     }
 
-    /** It offers to keep each connection, and hangs up when a second request comes by it. */
+    /** Keeps each connection open after the first response, but closes it on the second request. */
     private static void serveOneRequestPerConnection(ServerSocket server) {
         while (!server.isClosed()) {
             try {
@@ -126,7 +131,7 @@ class LabApiTest {
                     .write("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}".getBytes(UTF_8));
             int _ = in.read();
         } catch (IOException _) {
-            // The client is gone.
+            // The client disconnected.
         }
     }
 }

@@ -18,7 +18,9 @@ class LabCommandTest {
                 .execute(args);
     }
 
-    /** Its nodes would refuse to start, one by one. */
+    /**
+     * The nodes reject a two-node cluster too, but by then the lab would already have been created.
+     */
     @ParameterizedTest
     @CsvSource({"2, 0", "1, 1"})
     void rejectsTwoNodeLabBeforeStartingAnything(String servers, String witnesses) {
@@ -49,7 +51,10 @@ class LabCommandTest {
         assertThat(err.toString()).contains(expectedMessage);
     }
 
-    /** After {@code --} stand only words, but nobody names a node so. */
+    /**
+     * Arguments after {@code --} are normally positional. Treating them as options is safe here,
+     * because node names never start with dashes.
+     */
     @ParameterizedTest
     @CsvSource({
         "lab clock alpha -- -1h --name x, lab clock alpha --name x -- -1h",

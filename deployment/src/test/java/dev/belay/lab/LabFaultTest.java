@@ -19,10 +19,12 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What a fault in the lab does, and what it does not. Needs root. */
+/**
+ * Tests the faults that a {@link Lab} can inject. The lab has two servers, alpha and bravo, and a
+ * voting-only node named witness. These tests require root.
+ */
 @Tag("tools")
 class LabFaultTest extends FakeNodeLabFixture {
-    /** Classes that run side by side have labs of their own names. */
     private static final String LAB_NAME = "fault-test";
 
     @Test
@@ -37,14 +39,15 @@ class LabFaultTest extends FakeNodeLabFixture {
             var status = lab.status().nodes().getFirst();
             assertThat(status.state()).isEqualTo(State.OFF);
             assertThat(status.link()).isEqualTo(Link.DOWN);
-            // Longer than a FIN's first repetitions would take.
+            // Wait long enough for the first FIN retransmissions.
             Shell.sleep(1500);
             assertThat(finRstCount(lab)).isZero();
             client.setSoTimeout(200);
             assertThatThrownBy(() -> client.getInputStream().read())
                     .isInstanceOf(SocketTimeoutException.class);
 
-            // The same watch does see processes that die on a machine that lives on.
+            // Verify that the counter works: killing processes while the links are up must increase
+            // it.
             lab.killProcesses("bravo");
 
             awaitCondition(() -> finRstCount(lab) > 0);
@@ -70,7 +73,7 @@ class LabFaultTest extends FakeNodeLabFixture {
             assertThat(lab.dataDirectory("alpha").resolve("journal")).hasContent("kept");
             assertThat(runtimeFile).doesNotExist();
             assertThat(lab.status().nodes().getFirst().bootCount()).isEqualTo(2);
-            // It hears the others again.
+            // The node receives traffic again.
             send(lab, "bravo", "alpha", "welcome");
             awaitCondition(() -> hasReceived(lab, "alpha", "welcome"));
         }
@@ -147,7 +150,7 @@ class LabFaultTest extends FakeNodeLabFixture {
         }
     }
 
-    /** At the two ends of alpha's cable to the others. */
+    /** Returns the limits at both ends of alpha's cluster link. */
     private static List<String> rateLimits(Lab lab) {
         return Stream.of(lab.namespace("alpha"), lab.switchNamespace())
                 .flatMap(namespace -> Shell.run("tc", "-n", namespace, "qdisc", "show").lines())
@@ -175,7 +178,7 @@ class LabFaultTest extends FakeNodeLabFixture {
             lab.cut("alpha", Direction.BOTH);
             assertThat(alphaLink(lab)).isEqualTo(Link.CUT);
             assertDelivery(lab, "4", false, false);
-            // Twice is as good as once; the API and the neighbours are not concerned.
+            // A cut is idempotent, and affects neither the API nor other nodes.
             lab.cut("alpha", Direction.BOTH);
             awaitAllReady(lab);
             send(lab, "bravo", "witness", "unaffected");
@@ -202,7 +205,7 @@ class LabFaultTest extends FakeNodeLabFixture {
             send(lab, "bravo", "witness", "from bravo");
             awaitCondition(() -> hasReceived(lab, "witness", "from alpha") && hasReceived(lab, "witness", "from bravo"));
 
-            // Whichever of the two is healed.
+            // Healing either node removes the cut.
             lab.heal("bravo");
             assertThat(alphaLink(lab)).isEqualTo(Link.UP);
             assertDelivery(lab, "3", true, true);
@@ -226,7 +229,9 @@ class LabFaultTest extends FakeNodeLabFixture {
         }
     }
 
-    /** A flap that needed a command to end its cut would last longer on a busy machine. */
+    /**
+     * The cut must expire by itself, because a command to end it could run late on a busy machine.
+     */
     @Test
     void timedNetworkCutExpires() {
         try (var lab = Lab.up(options(LAB_NAME))) {
@@ -277,7 +282,7 @@ class LabFaultTest extends FakeNodeLabFixture {
             assertThat(lab.processIds("alpha")).isEmpty();
             assertThat(lab.status().nodes().getFirst().state()).isEqualTo(State.OFF);
             assertThat(finRstCount(lab)).isZero();
-            // Off already: confirmed again.
+            // Fencing a server that is already off succeeds too.
             assertThat(runFenceAgent(lab, "alpha", "off")).isZero();
             assertThat(lab.start("alpha")).isTrue();
             lab.awaitReady(TIMEOUT);
@@ -311,12 +316,14 @@ class LabFaultTest extends FakeNodeLabFixture {
 
     // --- helpers ---
 
-    /** Asks the stand-in for its clocks. */
     private static JsonNode alphaClocks(Lab lab) {
         return LabApi.get(List.of(lab.api("alpha")), "/clock").orElseThrow();
     }
 
-    /** Calls the fence agent as the witness's configuration says, from within its namespace. */
+    /**
+     * Runs a server's fence agent (its remote power switch) as the witness would, and returns the
+     * exit code. For the {@code status} action, 0 means on and 2 means off.
+     */
     private static int runFenceAgent(Lab lab, String victim, String action) {
         var agentConfig =
                 Shell.run("cat", lab.directory().resolve("witness/belay.conf").toString())
@@ -355,7 +362,6 @@ class LabFaultTest extends FakeNodeLabFixture {
         return Objects.requireNonNull(new LabNetwork(state).linkStates().get("alpha"));
     }
 
-    /** Counts FIN and RST on the way between nodes. */
     private static void installFinRstCounter(Lab lab) {
         Shell.runWithInput(
                 """
@@ -391,7 +397,7 @@ class LabFaultTest extends FakeNodeLabFixture {
         return Long.parseLong(listing.replaceAll("(?s).*counter packets (\\d+).*", "$1"));
     }
 
-    /** Sends a datagram; the sender must not be told of any trouble. */
+    /** Sends a UDP datagram. */
     private static void send(Lab lab, String from, String to, String text) {
         Shell.run(
                 "ip",
@@ -417,7 +423,7 @@ class LabFaultTest extends FakeNodeLabFixture {
             awaitCondition(() -> hasReceived(lab, "alpha", "in" + messageId));
         }
         if (!expectOutbound || !expectInbound) {
-            // What is to arrive does so within milliseconds; a held ARP request, within a second.
+            // Delivery takes milliseconds, or up to a second if ARP has to retry.
             Shell.sleep(2000);
         }
         assertThat(hasReceived(lab, "bravo", "out" + messageId)).as("sent by alpha").isEqualTo(expectOutbound);

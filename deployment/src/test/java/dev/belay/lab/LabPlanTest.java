@@ -87,7 +87,7 @@ class LabPlanTest {
         assertThat(LabPlan.uplink(99, 14)).hasSizeLessThanOrEqualTo(maxLength);
         for (var node : LabPlan.nodes(10, 5)) {
             assertThat(LabPlan.switchPort(node.name())).hasSizeLessThanOrEqualTo(maxLength);
-            // Namespaces are told apart by what comes after the last '-'.
+            // A dash would break the parsing of namespace names, which end in "-NODE".
             assertThat(node.name()).doesNotContain("-");
         }
     }

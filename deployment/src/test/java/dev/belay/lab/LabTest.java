@@ -11,10 +11,13 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Real namespaces and cables, with stand-ins for the nodes. Needs root. */
+/**
+ * Tests starting and removing a {@link Lab}. The namespaces and links are real, so these tests
+ * require root.
+ */
 @Tag("tools")
 class LabTest extends FakeNodeLabFixture {
-    /** Classes that run side by side have labs of their own names. */
+    /** Must differ from the lab names in other test classes, which run in parallel. */
     private static final String LAB_NAME = "lab-test";
 
     @Test
@@ -38,7 +41,6 @@ class LabTest extends FakeNodeLabFixture {
         lab.down();
     }
 
-    /** Guests get their addresses from their lab's network. */
     @Test
     void labsGetDistinctSubnetsEvenInDifferentDirectories() {
         var otherHome = home.resolve("elsewhere");
@@ -85,8 +87,8 @@ class LabTest extends FakeNodeLabFixture {
         awaitCondition(() -> NodeProcesses.namespaces().contains("belay-" + LAB_NAME + "-h-bravo"));
         assertThat(Lab.list(home)).containsExactly(LAB_NAME + "-h", LAB_NAME + "-o");
 
-        // From here on whoever brings up a lab may remove them, tests that run beside this one,
-        // too.
+        // The labs are listed before their owners are killed, because afterward a parallel test
+        // could remove them.
         startingLabOwner.destroyForcibly().waitFor();
         runningLabOwner.destroyForcibly().waitFor();
 
@@ -96,7 +98,7 @@ class LabTest extends FakeNodeLabFixture {
         awaitAllReady(lab);
         assertThat(NodeProcesses.namespaces()).noneMatch(name -> name.contains(LAB_NAME + "-o-"));
 
-        // What says that it is a lab is lost: the bridge still tells.
+        // Even without its state file, the lab can be found through its bridge.
         Files.delete(home.resolve(LAB_NAME + "-h/lab.json"));
         Lab.up(options(LAB_NAME)).down();
 
@@ -137,7 +139,7 @@ class LabTest extends FakeNodeLabFixture {
                 .isPresent();
     }
 
-    /** Namespaces and bridges of this test's labs, whatever else is on the machine. */
+    /** Returns the namespaces and bridges of this test's labs only. */
     private static List<String> kernelObjects() {
         var kernelObjects = new ArrayList<String>();
         NodeProcesses.namespaces().stream()

@@ -39,7 +39,6 @@ class SteadyClientTest {
         }
     }
 
-    /** Until it is closed. */
     private static void echo(Socket serverSideSocket) {
         try (var in =
                 new BufferedReader(

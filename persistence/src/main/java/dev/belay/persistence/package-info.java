@@ -1,4 +1,4 @@
-/** The journal (cluster log): a Pekko Persistence plugin replicated across the voters. */
+/** The journal (cluster log): a Pekko Persistence plugin that replicates events with Raft. */
 @NullMarked
 package dev.belay.persistence;
 

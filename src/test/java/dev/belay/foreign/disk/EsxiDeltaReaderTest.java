@@ -18,7 +18,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** This test is in this module because it shares the benchmark's writer. */
+/**
+ * Tests {@link EsxiDeltaReader}. This test is not in the reader's module, because it needs {@link
+ * EsxiSnapshot} from the benchmarks to write its input.
+ */
 class EsxiDeltaReaderTest {
     private static final int DISK_BYTES = 3 << 20;
 

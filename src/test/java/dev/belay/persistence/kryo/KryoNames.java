@@ -17,7 +17,10 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Lists what the registered types look like to Kryo, without naming a class. */
+/**
+ * Describes the serialized form of all registered types as lines of text. The text refers to
+ * Belay's types by class ID or manifest, so renaming a Java class does not change it.
+ */
 public final class KryoNames implements KryoTypes.Registry {
     private final Map<Class<?>, String> labels = new HashMap<>();
     private final Map<Class<?>, String> extensibleCounts = new HashMap<>();
@@ -30,12 +33,12 @@ public final class KryoNames implements KryoTypes.Registry {
         new DecisionTypes().register(this);
         new MessageTypes().register(this);
         labels.put(LegacyVm.class, "legacy-vm");
-        // Records that are only read have no ID.
+        // Legacy records have no class ID, so they are labeled with their manifest.
         typesByManifest.forEach(
                 (manifest, type) -> labels.putIfAbsent(type, manifest.split(" ", -1)[0]));
     }
 
-    /** Returns each type's ID, or another stable label if it has none. */
+    /** Returns a stable label for each type. The label is the class ID if the type has one. */
     public Map<Class<?>, String> labels() {
         return labels;
     }

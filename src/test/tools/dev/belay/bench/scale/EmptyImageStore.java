@@ -12,7 +12,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** The images of a server whose VMs have no disks. */
+/**
+ * An image store that is always empty. Simulated servers need no images, because their VMs have no
+ * disks.
+ */
 final class EmptyImageStore implements ImageStore {
     @Override
     public CompletionStage<GuestChannel> read(ClusterImage image) {

@@ -2,7 +2,7 @@ package dev.belay.bench.scale;
 
 import com.fasterxml.jackson.databind.JsonNode;
 
-/** Reads the journal's events, page by page. */
+/** Reads the cluster's event log through a node's API, one page at a time. */
 final class EventPager {
     private final SimulatedCluster cluster;
     private final String node;
@@ -13,14 +13,16 @@ final class EventPager {
         this.node = node;
     }
 
-    /** Passes over all that has happened until now. */
     void skipToEnd() {
         while (!fetchPage().isEmpty()) {
-            // There may be more.
+            // Fetching advances the offset.
         }
     }
 
-    /** The next events. Waits a moment if there are none. */
+    /**
+     * Returns the next page of events. If there are none, this method sleeps briefly and returns an
+     * empty page.
+     */
     JsonNode poll() {
         var page = fetchPage();
         if (page.isEmpty()) {

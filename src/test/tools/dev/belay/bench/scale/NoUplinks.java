@@ -8,7 +8,10 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** The uplinks of a server without bridges. */
+/**
+ * A stub for simulated servers, which have no network bridges and therefore no uplinks (the NICs of
+ * those bridges).
+ */
 final class NoUplinks implements Uplinks {
     @Override
     public Set<String> bridges() {

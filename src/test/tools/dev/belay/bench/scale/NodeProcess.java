@@ -21,11 +21,17 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** A process of a {@link SimulatedNode}, and what it tells. */
+/**
+ * Runs a {@link SimulatedNode} as a child process. This class requests statistics on the child's
+ * standard input, and reads the replies from its standard output.
+ */
 public final class NodeProcess {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    /** The flags that {@code ./belay} gives a node, but for what only a build has. */
+    /**
+     * The JVM options that {@code ./belay} uses for a node, except those that require a packaged
+     * build.
+     */
     private static final List<String> JVM_OPTIONS =
             List.of(
                     "-XX:+UseSerialGC",
@@ -84,7 +90,7 @@ public final class NodeProcess {
                 }
             }
         } catch (IOException e) {
-            // The process was killed, or its folder is gone.
+            // The process was killed, or its directory was deleted.
         }
     }
 
@@ -98,7 +104,10 @@ public final class NodeProcess {
         return false;
     }
 
-    /** The VMs about which this node decides now; none while it is about to start, or has ended. */
+    /**
+     * Returns the names of the VMs whose entity (the actor that manages a VM) runs on this node.
+     * The set is empty if the node is starting or has exited.
+     */
     public Set<String> coordinatedVms() {
         return process.isAlive()
                 ? Stream.of(query(Statistic.DECIDED).split(" ", -1))
@@ -107,12 +116,11 @@ public final class NodeProcess {
                 : Set.of();
     }
 
-    /** How many bytes of the heap are left after a collection. */
+    /** Returns the heap usage after a garbage collection. */
     public long liveHeapBytes() {
         return Long.parseLong(query(Statistic.HEAP));
     }
 
-    /** How many bytes the process has allocated since it began. */
     public long allocatedBytes() {
         return Long.parseLong(query(Statistic.ALLOCATED));
     }
@@ -138,12 +146,11 @@ public final class NodeProcess {
         }
     }
 
-    /** How much processor time the process has used so far. */
     Duration cpuTime() {
         return process.info().totalCpuDuration().orElseThrow();
     }
 
-    /** Runs {@code action} when the process ends by itself. */
+    /** Runs the action if the process exits without a call to {@link #kill}. */
     void onUnexpectedExit(Runnable action) {
         process.onExit()
                 .thenRun(() -> {

@@ -7,36 +7,39 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
-/** Measures what a cluster with so many VMs costs, and how long its work takes. */
+/**
+ * Measures resource usage and response times for a given number of VMs. The simulated cluster has
+ * two servers and a witness. The witness runs no VMs, but normally hosts their entities (the actors
+ * that manage them).
+ */
 public final class ScaleMeasurement {
-    /** At most so many VMs run; all others are stopped. */
     private static final int MAX_RUNNING_VMS = 200;
 
-    /** After this long all that the last step began is over. */
+    /** Lets the background work of the previous step finish. */
     private static final Duration SETTLE_TIME = Duration.ofSeconds(10);
 
     private static final double MIB = 1024 * 1024;
 
     /**
-     * @param idleTime how long the cluster is watched while nothing happens
-     * @param settings of every node, by their keys
-     * @param progress told of each step
+     * The parameters of a run.
+     * @param settings configuration overrides for all nodes
      */
     public record Plan(
             int vms, Duration idleTime, Map<String, Object> settings, Consumer<String> progress) {}
 
     /**
-     * @param runningVms how many of the VMs ran; the others were stopped
-     * @param witnessCpuPercent how much of a core the witness takes at rest, in percent
-     * @param serverCpuPercent the same of the dearer server
-     * @param heapMiB the witness's heap after a collection
-     * @param createTime how long the creation of one VM takes
-     * @param listTime how long a list of all VMs takes
-     * @param witnessRestartTime how long the witness's process takes to start anew and be ready
-     * @param entityRecoveryTime the time from the end of that process until each VM that runs has its decider
-     *     again
-     * @param affectedVms how many VMs ran on the server that died
-     * @param placementTime the time from the proof that it is dead until each of these may run elsewhere
+     * The results for one VM count. CPU usage is a percentage of one core, measured while the
+     * cluster is idle.
+     * @param serverCpuPercent the higher CPU usage of the two servers
+     * @param heapMiB the witness's heap usage after a garbage collection
+     * @param createTime the time to create one VM
+     * @param listTime the time to list all VMs
+     * @param witnessRestartTime the time from killing the witness until it is ready again
+     * @param entityRecoveryTime the time from killing the witness until the entities of all running
+     * VMs have restarted
+     * @param affectedVms the number of VMs on the server that the benchmark kills
+     * @param placementTime the time to assign those VMs to another server, once the killed server
+     * is confirmed to be down
      */
     public record Costs(
             int vms,
@@ -105,7 +108,6 @@ public final class ScaleMeasurement {
                 failover.placementTime());
     }
 
-    /** How much of a core each node takes at rest, in percent. */
     private List<Double> measureIdleCpuPercent() {
         var nodes = cluster.nodeNames().stream().map(cluster::node).toList();
         var initialCpuTimes = nodes.stream().map(NodeProcess::cpuTime).toList();
@@ -130,8 +132,8 @@ public final class ScaleMeasurement {
     }
 
     /**
-     * Lets a server die, and reads from the journal how long the decisions took: all nodes have the
-     * same clock.
+     * Kills a server and derives the placement time from event timestamps, which all come from this
+     * host's clock.
      */
     private Failover measureFailover(String server) {
         var unplacedVms = vms.vmNamesOn(server);

@@ -24,8 +24,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Two servers and a witness, each a process of its own on a loopback address of its own. Needs no
- * root, and nothing on this machine but Java.
+ * Runs a cluster of two servers and a witness (a node that only votes), in which the VMs are
+ * simulated. Each node is a separate process with its own loopback address. The cluster needs
+ * neither QEMU nor root privileges.
  */
 public final class SimulatedCluster implements AutoCloseable {
     public static final String WITNESS = "witness";
@@ -47,8 +48,7 @@ public final class SimulatedCluster implements AutoCloseable {
     private SimulatedCluster(Path directory, Map<String, Object> settings, int absentServerCount) {
         this.directory = directory;
         this.settings = settings;
-        // The addresses are taken from 127.0.0.0/8 by this process's number, so that two clusters
-        // do not meet.
+        // Derive the subnet from the PID, so that concurrent clusters do not collide.
         long pid = ProcessHandle.current().pid();
         var subnetPrefix = "127.%d.%d.".formatted(64 + pid / 250 % 128, 1 + pid % 250);
         addresses.put("alpha", subnetPrefix + 1);
@@ -60,15 +60,17 @@ public final class SimulatedCluster implements AutoCloseable {
     }
 
     /**
-     * Starts a cluster, and returns when all nodes are members and ready.
-     *
-     * @param settings of every node, by their keys
+     * Starts a cluster and waits until all nodes are ready.
+     * @param settings configuration overrides for all nodes
      */
     public static SimulatedCluster start(Map<String, Object> settings) {
         return start(settings, 0);
     }
 
-    /** Also configures servers that never start. Two cores can run only about ten nodes. */
+    /**
+     * Starts a cluster with additional servers that are configured but never started. They stand in
+     * for a large cluster, whose nodes would not all fit on a small test machine.
+     */
     public static SimulatedCluster start(Map<String, Object> settings, int absentServerCount) {
         try {
             var cluster =
@@ -90,7 +92,7 @@ public final class SimulatedCluster implements AutoCloseable {
     public void start(String name) {
         var node = NodeProcess.start(name, writeConfig(name), directory.resolve(name + ".log"));
         nodes.put(name, node);
-        // A supervisor would start it again, too.
+        // Restart the node, as a supervisor would.
         node.onUnexpectedExit(() -> {
             if (!closed) {
                 start(name);
@@ -98,7 +100,6 @@ public final class SimulatedCluster implements AutoCloseable {
         });
     }
 
-    /** Ends a node with SIGKILL. */
     public void kill(String node) {
         node(node).kill();
     }
@@ -123,7 +124,10 @@ public final class SimulatedCluster implements AutoCloseable {
         return node;
     }
 
-    /** The VMs about which some node decides. */
+    /**
+     * Returns the names of the VMs whose entity (the actor that manages a VM) is running on any
+     * node.
+     */
     public Set<String> coordinatedVms() {
         var vms = new HashSet<String>();
         nodes.values().forEach(node -> vms.addAll(node.coordinatedVms()));
@@ -134,7 +138,7 @@ public final class SimulatedCluster implements AutoCloseable {
         return List.copyOf(addresses.keySet());
     }
 
-    /** Reads a path of the API. Throws if that does not succeed. */
+    /** Sends a GET request to the node's API, and throws unless it succeeds. */
     public JsonNode get(String node, String path) {
         return sendForJson(request(node, path));
     }

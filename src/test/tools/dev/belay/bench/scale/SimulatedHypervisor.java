@@ -45,9 +45,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
 /**
- * Starts nothing, and says that everything runs: so a machine bears thousands of VMs, and what a
- * node costs beside them can be seen. Each replica is a file, and so outlives the node's process as
- * a real one does.
+ * A fake hypervisor that reports VMs as running without starting any process. It lets one machine
+ * measure a node's overhead for thousands of VMs. Each VM instance (replica) is recorded in a file,
+ * so that it survives a node restart as a QEMU process would.
  */
 final class SimulatedHypervisor implements Replicas, ServerInspector {
     private static final String STATUS_DETAIL = "simulated: there is no guest";
@@ -219,19 +219,16 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
         return Optional.empty();
     }
 
-    /** A simulated guest reads nothing. */
     @Override
     public void insertIsos(RunRight replica, List<CdromSpec> drives) {}
 
-    /** Nothing runs here that could outlive its lease. */
     @Override
     public void extendDeadline(Incarnation incarnation, long deadline) {}
 
-    /** A simulated server never stands still. */
     @Override
     public void pauseAll() {}
 
-    /** Nothing ever happens to the replicas. */
+    /** Does nothing, because simulated replicas never fail. */
     @Override
     public void setListener(Consumer<ReplicaEvent> listener) {}
 

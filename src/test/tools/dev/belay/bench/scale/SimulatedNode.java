@@ -15,21 +15,19 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 
 /**
- * A process with a node whose hypervisor is simulated, and all else is real. It answers each line
- * on its standard input, which names one of its {@link Statistic}s, and ends when there is no more
- * input.
+ * Runs a real Belay node with a simulated hypervisor. Each line on standard input requests a {@link
+ * Statistic}, whose value the node prints. The node exits at the end of the input.
  */
 public final class SimulatedNode {
-    /** What a node can say of itself. */
     enum Statistic {
-        /** What is left of its heap after a collection, in bytes. */
+        /** The heap usage after a garbage collection, in bytes. */
         HEAP,
         /**
-         * All that it ever allocated, in bytes: how much it has done, however busy the machine was
-         * meanwhile.
+         * The total number of bytes allocated. Unlike CPU time, this measure of work is independent
+         * of the host's load.
          */
         ALLOCATED,
-        /** The VMs about which it decides, between blanks. */
+        /** The space-separated names of the VMs for which this node makes the decisions. */
         DECIDED
     }
 
@@ -37,9 +35,7 @@ public final class SimulatedNode {
 
     private SimulatedNode() {}
 
-    /**
-     * @param arguments the node's configuration
-     */
+    /** Starts the node. The only argument is the path of its configuration file. */
     public static void main(String[] arguments) throws Exception {
         Thread.ofPlatform().daemon().name("questions").start(SimulatedNode::serveQueries);
         NODE.complete(
@@ -82,7 +78,7 @@ public final class SimulatedNode {
                 System.out.println(line + " " + measure(Statistic.valueOf(line)));
             }
         } catch (java.io.IOException e) {
-            // The process that started this one has ended.
+            // The parent process has exited.
         }
         Runtime.getRuntime().halt(0);
     }

@@ -8,7 +8,7 @@ import java.util.concurrent.Executors;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
-/** VMs of a cluster without guests; their names say so. */
+/** Creates and lists the VMs of a {@link SimulatedCluster}. */
 public final class SimulatedVms {
     private static final int PARALLELISM = 4;
     private static final int MAX_ATTEMPTS = 10;
@@ -20,7 +20,7 @@ public final class SimulatedVms {
         this.cluster = cluster;
     }
 
-    /** Creates more VMs. Returns when they are stored, and run if they shall. */
+    /** Creates VMs and, if {@code start} is set, waits until they run. */
     public void create(int count, boolean start) {
         try (var executor = Executors.newFixedThreadPool(PARALLELISM)) {
             var results =
@@ -48,7 +48,10 @@ public final class SimulatedVms {
         }
     }
 
-    /** On a busy machine an answer may be lost; what is there already is taken as it is. */
+    /**
+     * Creates one VM, with retries. The {@code ifMissing} parameter makes a retry safe if a request
+     * timed out but succeeded.
+     */
     private Object createOne(int number, boolean start) {
         var spec =
                 """

@@ -17,7 +17,10 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 
-/** Each VM of a simulated server runs there alone: nothing of it can be copied. */
+/**
+ * A stub that rejects all requests to replicate a VM to another server, because a simulated VM has
+ * no state.
+ */
 final class UnsupportedReplication implements PairOperations {
     private static <T> CompletionStage<T> unsupported() {
         return CompletableFuture.failedFuture(
@@ -64,14 +67,12 @@ final class UnsupportedReplication implements PairOperations {
         return true;
     }
 
-    /** A guest that does not exist says nothing that could get out. */
     @Override
     public void setProtectionLevel(RunRight replica, ProtectionLevel level) {}
 
     @Override
     public void onLockstepCommitted(RunRight replica, RunRight peer) {}
 
-    /** What is simulated needs no lease to go on. */
     @Override
     public boolean isPaused(RunRight replica) {
         return false;

@@ -5,11 +5,9 @@ import dev.belay.decision.access.Accounts.Credential;
 import dev.belay.model.JournalEvent;
 import java.time.Instant;
 
-/** What happened to the accounts, as stored for ever. */
+/** A change to the {@link Accounts}. These events are stored permanently. */
 public sealed interface AccessEvent extends JournalEvent {
-    /**
-     * @param invitation lets them choose a password, once
-     */
+    /** A user was created or reset, with a single-use invitation for setting a password. */
     record UserAdded(Instant at, String name, @WireName("may") Permissions permissions, Credential invitation)
             implements AccessEvent {}
 
@@ -17,9 +15,6 @@ public sealed interface AccessEvent extends JournalEvent {
 
     record LoggedIn(Instant at, String name, Credential login) implements AccessEvent {}
 
-    /**
-     * @param sessionSecret of the login that is worth nothing any more
-     */
     record LoggedOut(Instant at, String name, @WireName("word") SecretHash sessionSecret) implements AccessEvent {}
 
     record UserRemoved(Instant at, String name) implements AccessEvent {}

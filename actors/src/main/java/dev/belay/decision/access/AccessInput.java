@@ -3,47 +3,44 @@ package dev.belay.decision.access;
 import dev.belay.model.WireName;
 import java.time.Duration;
 
-/** What is asked about accounts. Whoever passes it on has hashed all secrets. */
+/**
+ * A request to change user accounts, login sessions or API tokens. The caller hashes all secrets
+ * first.
+ */
 public sealed interface AccessInput {
-    /** An admin lets a person in. With the word of this hash they choose a password. */
+    /** Creates a user, who then sets a password with the invitation code. */
     record AddUser(String name, @WireName("may") Permissions permissions, SecretHash invitation) implements AccessInput {}
 
     record RemoveUser(String name) implements AccessInput {}
 
     /**
-     * A person chooses a password, and is logged in.
-     *
-     * @param invitation the word that they were given
-     * @param clientName which machine or browser
-     * @param sessionSecret the one that lets them in from now on
+     * Redeems an invitation code to set a password, and logs the user in.
+     * @param clientName the machine or browser that logs in
      */
     record ChoosePassword(SecretHash invitation, SecretHash password, @WireName("from") String clientName, @WireName("word") SecretHash sessionSecret)
             implements AccessInput {}
 
     /**
-     * A person has told the right password.
-     *
-     * @param password the hash with which it was compared: it may have changed since
+     * Opens a session. The caller must have verified the user's password.
+     * @param password the stored hash that was used for that check. The login fails if the hash has
+     * changed since
      */
     record LogIn(String name, SecretHash password, @WireName("from") String clientName, @WireName("word") SecretHash sessionSecret) implements AccessInput {}
 
-    /** Ends the login of this word. */
     record LogOut(@WireName("word") SecretHash sessionSecret) implements AccessInput {}
 
-    /** An admin lets a program in. */
     record IssueToken(String name, @WireName("may") Permissions permissions, @WireName("length") Duration lifetime, @WireName("word") SecretHash secret)
             implements AccessInput {}
 
     record RemoveToken(String name) implements AccessInput {}
 
-    /** An admin ends a user's logins and password, and gives them a new invitation. */
+    /** Revokes a user's sessions and password, and issues a new invitation. */
     record ResetPassword(String name, SecretHash invitation) implements AccessInput {}
 
     /**
-     * A user replaces their password, which ends their other logins.
-     *
-     * @param oldPassword the hash with which the old password was compared
-     * @param sessionSecret the login that stays
+     * Replaces a user's password and revokes their other sessions.
+     * @param oldPassword the stored hash that was used to verify the old password
+     * @param sessionSecret identifies the session that stays valid
      */
     record ChangePassword(String name, @WireName("old") SecretHash oldPassword, @WireName("password") SecretHash newPassword, @WireName("word") SecretHash sessionSecret)
             implements AccessInput {}

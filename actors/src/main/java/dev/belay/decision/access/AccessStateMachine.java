@@ -24,23 +24,24 @@ import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Decides who gets an account, a login or a token, as plain values. */
+/** The pure state machine for user accounts, login sessions and API tokens. */
 public final class AccessStateMachine {
-    /** How long an invitation lets somebody choose a password. */
     public static final Duration INVITATION_LIFETIME = Duration.ofDays(1);
 
     public static final Duration LOGIN_LIFETIME = Duration.ofDays(30);
     public static final Duration MAX_TOKEN_LIFETIME = Duration.ofDays(366);
 
-    /** For people and programs. */
     public static final Pattern NAME_PATTERN = Pattern.compile("[a-z][a-z0-9.-]{0,39}");
 
-    /** Each request is compared with all of them. */
+    /**
+     * The maximum number of users, and separately of tokens. A limit is needed because every
+     * authentication scans them all.
+     */
     private static final int MAX_ACCOUNTS_PER_KIND = 200;
 
     private static final int MAX_LOGINS_PER_USER = 20;
 
-    /** The record of events has these for who has no account. */
+    /** Audit records use these names for callers that have no account. */
     private static final Set<String> RESERVED_NAMES = Set.of("root", "somebody", "token-file");
 
     private AccessStateMachine() {}
@@ -156,7 +157,6 @@ public final class AccessStateMachine {
         return new LoggedIn(at, name, new Credential(clientName, sessionSecret, at.plus(LOGIN_LIFETIME)));
     }
 
-    /** Why somebody cannot get an account; empty: they can. */
     private static Optional<Rejected<AccessEvent, Void>> validateNewAccount(
             Accounts accounts, String name, Permissions permissions, int accountCount) {
         if (!NAME_PATTERN.matcher(name).matches() || RESERVED_NAMES.contains(name)) {
@@ -173,7 +173,7 @@ public final class AccessStateMachine {
                             Reason.UNSUPPORTED,
                             "The admin role cannot be limited to specific VMs, because admins can grant access. Use the operator role, or omit the VM list"));
         }
-        // Who never chose a password gets another invitation.
+        // A user who never set a password may be added again, which issues a new invitation.
         boolean hasPassword = accounts.user(name).flatMap(User::password).isPresent();
         if (hasPassword || accounts.token(name).isPresent()) {
             return Optional.of(
@@ -202,7 +202,7 @@ public final class AccessStateMachine {
         return new Rejected<>(reason, message);
     }
 
-    /** Exhaustive over events and free of rules. */
+    /** Applies an event unconditionally. All validation belongs in {@link #decide}. */
     public static Accounts apply(Accounts accounts, AccessEvent event) {
         long nextVersion = accounts.version() + 1;
         return switch (event) {
@@ -268,7 +268,8 @@ public final class AccessStateMachine {
 
     private static List<Credential> addLogin(List<Credential> logins, Instant at, Credential login) {
         var validLogins = logins.stream().filter(session -> session.isValid(at)).toList();
-        // A browser that closes leaves its login behind, each day. It must not cost others theirs.
+        // A browser abandons a session every time it closes. Limit each client to half of a user's
+        // sessions, so that it cannot evict the sessions of other clients.
         var sameClientLogins = validLogins.stream().filter(session -> session.name().equals(login.name())).toList();
         var evictedLogins = sameClientLogins.subList(0, Math.max(0, sameClientLogins.size() + 1 - MAX_LOGINS_PER_USER / 2));
         var retainedLogins = validLogins.stream().filter(session -> !evictedLogins.contains(session)).toList();

@@ -7,10 +7,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Who may ask the cluster for something.
- *
- * @param version how many events made it: of two copies the one with more is newer
- * @param tokens for programs, which have no password
+ * The users and API tokens that may access the cluster.
+ * @param version the number of events applied, so a higher value identifies the newer copy
  */
 public record Accounts(@WireName("changes") long version, List<User> users, List<Token> tokens) {
     public static final Accounts EMPTY = new Accounts(0, List.of(), List.of());
@@ -20,7 +18,7 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
         tokens = List.copyOf(tokens);
     }
 
-    /** A word that lets somebody in until its end; the name tells it from others. */
+    /** A named secret that grants access until it expires. */
     public record Credential(String name, SecretHash secret, @WireName("end") Instant expiresAt) {
         boolean isValid(Instant now) {
             return expiresAt.isAfter(now);
@@ -28,11 +26,10 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
     }
 
     /**
-     * A person.
-     *
-     * @param password empty: not chosen yet
-     * @param invitation lets them choose one, once
-     * @param logins one for each machine or browser, the newest last
+     * A person's account.
+     * @param password empty until the user has set a password
+     * @param invitation a single-use code for setting the password
+     * @param logins one session per machine or browser, oldest first
      */
     public record User(
             String name,
@@ -53,18 +50,17 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
         }
     }
 
-    /** A program. */
+    /** An API token, which programs use instead of a password. */
     public record Token(@WireName("pass") Credential credential, @WireName("may") Permissions permissions) {}
 
     /**
-     * Who has shown a word.
-     *
-     * @param authMethod which login it was, or that it was a token
+     * An authenticated user or program.
+     * @param authMethod either "token", or "login" followed by the name of the session
      */
     public record Identity(String name, Permissions permissions, String authMethod, Instant expiresAt) {}
 
     /**
-     * Until the first account, nobody is asked who they are. It stays so when the last one goes.
+     * Returns true once the first account has been created, even if all accounts are removed later.
      */
     public boolean requiresAuthentication() {
         return version > 0;
@@ -78,7 +74,6 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
         return tokens.stream().filter(token -> token.credential().name().equals(name)).findFirst();
     }
 
-    /** The user who may choose a password with this word. */
     public Optional<User> findInvitedUser(SecretHash secret, Instant now) {
         return users.stream()
                 .filter(user ->
@@ -88,7 +83,10 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
                 .findFirst();
     }
 
-    /** Finds who has this word; empty: nobody, or not any more. */
+    /**
+     * Returns the owner of a token or session secret, or empty if the secret is unknown or has
+     * expired.
+     */
     public Optional<Identity> authenticate(SecretHash secret, Instant now) {
         return Stream.concat(
                         tokens.stream()

@@ -4,18 +4,15 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * What somebody may ask for.
- *
- * @param vms names of the VMs for which the role holds, in which {@code *} stands for any letters;
- *     empty: it holds for all VMs, and for what concerns the whole cluster
+ * A role and the VMs that it applies to.
+ * @param vms globs for VM names, in which {@code *} matches any characters. If the list is empty,
+ * the role applies to all VMs and to cluster-wide operations.
  */
 public record Permissions(Role role, List<String> vms) {
-    /** For the names in {@link #vms}. */
     public static final Pattern GLOB_SYNTAX = Pattern.compile("[a-z*][a-z0-9*-]{0,39}");
 
     public static final int MAX_GLOBS = 20;
 
-    /** Everything that a person may be allowed to do. */
     public static final Permissions ALL = new Permissions(Role.ADMIN, List.of());
 
     public Permissions {
@@ -30,7 +27,9 @@ public record Permissions(Role role, List<String> vms) {
         return isForAllVms() || vms.stream().anyMatch(glob -> matches(glob, vm));
     }
 
-    /** Takes one part after the other, each as early as possible, so it never tries twice. */
+    /**
+     * Matches each literal part of the glob at its earliest position, which avoids backtracking.
+     */
     private static boolean matches(String glob, String vm) {
         var parts = glob.split("\\*", -1);
         if (parts.length == 1) {
@@ -51,7 +50,7 @@ public record Permissions(Role role, List<String> vms) {
         return vm.length() - suffix.length() >= offset && vm.endsWith(suffix);
     }
 
-    /** Says it to people, as in "operator of web*". */
+    /** Returns a description for users, such as "operator of web*". */
     public String describe() {
         return role.label() + (isForAllVms() ? "" : " of " + String.join(", ", vms));
     }

@@ -8,11 +8,12 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The shared token's sessions that were logged out. Copies can be merged in any order.
+ * The revocation list for browser sessions that were opened with the cluster's shared token.
+ * Logging out adds a session. Copies of this list can be merged in any order.
  *
- * <p>A full list drops the session that expires first, and covers every session that expires no
- * later than its last entry. Dropping an entry therefore never revives a session.
- *
+ * <p>When the list is full, the entry with the earliest expiry is dropped. To keep that session
+ * revoked, a full list also rejects every session whose expiry is no later than the earliest expiry
+ * in the list.
  * @param sessions ordered by expiry, latest first
  */
 public record RevokedSessions(List<TokenSession> sessions) {

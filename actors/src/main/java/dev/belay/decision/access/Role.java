@@ -2,13 +2,15 @@ package dev.belay.decision.access;
 
 import java.util.Locale;
 
-/** What kind of request somebody may make. Each role may do all that those before it may. */
+/** An access level. Each role includes the permissions of the roles declared before it. */
 public enum Role {
-    /** Looks at things, and changes none. */
+    /** Has read-only access. */
     VIEWER,
-    /** Also runs VMs, and empties servers. */
+    /** Can also manage VMs and evacuate servers. */
     OPERATOR,
-    /** Also removes disks and nodes, vouches that a server is off, and lets people in. */
+    /**
+     * Can also remove disks and nodes, confirm that a server is powered off, and manage accounts.
+     */
     ADMIN;
 
     public boolean includes(Role other) {

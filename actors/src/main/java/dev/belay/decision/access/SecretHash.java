@@ -1,10 +1,9 @@
 package dev.belay.decision.access;
 
 /**
- * What is kept of a secret word: enough to know it again. Logs and answers print it as text, so
- * that is all they show.
- *
- * @param hash SHA-256 of a long random word, or of a password what its own kind of hash gives
+ * The hash of a password or token. {@link #toString} hides it, so that it does not leak into logs
+ * or responses.
+ * @param hash the SHA-256 of a long random token, or the output of the password hashing function
  */
 public record SecretHash(String hash) {
     @Override

@@ -12,18 +12,18 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What somebody may write into a specification whose role holds for some VMs only. A VM can read
- * the files that it names, and those of other VMs are on the same servers; and it hears who else is
- * on its bridge. Images of the cluster are for everybody.
+ * Restricts the VM specs that a user may submit if their role is limited to some VMs. A VM can read
+ * any file that is listed in its spec, even another VM's file, and can see the traffic on its
+ * bridge. Cluster images are available to all users.
  */
 public final class SpecPermissions {
     private SpecPermissions() {}
 
     /**
-     * One of a server's things in a VM.
-     *
-     * @param usage the guest has it. What is a disk's content to one format names other files in
-     *     another, and the guest may have written that
+     * A server's file or bridge, as used by a VM.
+     * @param usage how the resource is attached. Changing it requires permission too: a guest could
+     * write an image header to a raw disk, and that header could refer to other files once the
+     * disk's format is changed.
      */
     private record HostResource(String usage, String name) {}
 
@@ -31,8 +31,9 @@ public final class SpecPermissions {
     public record Denial(String reason, List<String> names) {}
 
     /**
-     * @param currentSpec what the VM has already; empty: it is new
-     * @param permittedVms all VMs for which their role holds
+     * Returns the reason why the user may not submit a spec, or empty if it is allowed.
+     * @param currentSpec empty for a new VM
+     * @param permittedVms all VMs that the user's role applies to
      */
     public static Optional<Denial> check(
             Permissions permissions, VmSpec requestedSpec, Optional<VmSpec> currentSpec, Collection<VmSpec> permittedVms) {

@@ -6,8 +6,8 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * A browser session opened with the shared token. Neither field is secret: the cookie also needs a
- * signature.
+ * A browser session that was opened with the cluster's shared token. Neither field is secret,
+ * because the session cookie is valid only with a signature.
  */
 public record TokenSession(String id, @WireName("end") Instant expiresAt) {
     private static final Pattern TEXT_PATTERN = Pattern.compile("([a-z0-9]{1,64})-([1-9][0-9]{0,11})");

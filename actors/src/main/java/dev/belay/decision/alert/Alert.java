@@ -5,11 +5,10 @@ import dev.belay.decision.status.Concern;
 import java.time.Instant;
 
 /**
- * A message about a problem.
- *
- * @param concern the problem; when it is over, as it was last reported
- * @param startedAt tells this occurrence from others of the same problem. All messages about it have
- *     the same, nearly always also those of another node
+ * A notification that a problem has started, worsened or ended.
+ * @param concern the problem, or its last reported state if it has ended
+ * @param startedAt identifies this occurrence of the problem. All alerts for one occurrence have
+ * the same value. That almost always holds even if different nodes send them.
  */
 public record Alert(@WireName("occasion") Transition transition, Concern concern, @WireName("begun") Instant startedAt) {
     public enum Transition {

@@ -16,10 +16,9 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Decides whether a problem that has left the list is really over. It may only be hidden by a worse
- * one.
- *
- * @param reportingNodes the nodes whose own problems are known
+ * Decides whether a problem has really ended when it disappears from the problem list. It may
+ * merely be hidden by a worse problem.
+ * @param reportingNodes the nodes that have reported their local problems
  */
 public record AlertResolution(
         ObservedCluster cluster,
@@ -27,14 +26,17 @@ public record AlertResolution(
         BackupPlans backups,
         DrillPlan drills,
         Set<ServerName> reportingNodes) {
-    /** Begins the ID of a failing heartbeat, which belongs to whichever node leads. */
+    /**
+     * The ID prefix of the problem that is raised when the alerting heartbeat fails. That problem
+     * belongs to the current leader, not to a fixed node.
+     */
     public static final String HEARTBEAT_ID_PREFIX = "heartbeat/";
 
     private static final Optional<Transition> STILL_OPEN = Optional.empty();
     private static final Optional<Transition> RESOLVED = Optional.of(Transition.RESOLVED);
     private static final Optional<Transition> CLOSED = Optional.of(Transition.CLOSED);
 
-    /** Returns how the problem ended; empty if it has not, or nobody can tell. */
+    /** Returns how the problem ended, or empty if it persists or its state is unknown. */
     public Optional<Transition> outcome(Concern concern) {
         if (!cluster.isCurrent() || !cluster.view().votes().hasQuorum()) {
             return STILL_OPEN;

@@ -4,15 +4,18 @@ import dev.belay.model.ServerName;
 import java.util.Collection;
 
 /**
- * Decides which node sends alerts: the Raft leader, or without quorum the first reachable node by
- * name.
+ * Decides which node sends alerts. The sender is normally the Raft leader. Without a quorum, it is
+ * the first reachable node in alphabetical order.
  */
 public final class AlertSenderElection {
     private AlertSenderElection() {}
 
     /**
-     * @param reachable the other nodes that this node hears
-     * @param anyUndelivered whether some node reports alerts that it could not deliver yet
+     * Returns this node's role in sending alerts.
+     * @param isViewCurrent whether this node's view of the cluster is up to date, which requires a
+     * quorum
+     * @param reachable the other nodes that this node can reach
+     * @param anyUndelivered whether any node reports alerts that it has not delivered yet
      */
     public static AlertTracker.SenderRole senderRole(
             ServerName self,

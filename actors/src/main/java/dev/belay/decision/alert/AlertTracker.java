@@ -17,36 +17,44 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Turns problems into messages: when one has lasted a moment, when it gets worse, and when it is
- * over. All nodes follow this, and one of them sends. If that one dies, the next sends whatever may
- * not have been delivered: rather twice than never.
- *
- * @param problemsById by the IDs of the problems
+ * Turns the cluster's problems ({@link Concern}) into alerts: when a problem has persisted briefly,
+ * when it worsens, and when it ends. Every node tracks this state, but only one node sends. If the
+ * sender fails, its successor sends every alert that may be undelivered, because a duplicate is
+ * better than a lost alert.
  */
 public record AlertTracker(Map<String, TrackedProblem> problemsById) {
-    /** Most failovers are over by then, and one cause has drawn all its VMs to it. */
+    /**
+     * How long a change must persist before it is reported. By then most failovers have finished,
+     * and all affected VMs are known.
+     */
     static final Duration SETTLE_DELAY = Duration.ofSeconds(15);
 
-    /** What resolves itself is worth a message only if it does not. */
+    /** A problem that should resolve itself is reported only if it lasts this long. */
     static final Duration SELF_HEALING_DELAY = Duration.ofMinutes(10);
 
-    /** The sending node may have been dead this long before the others take over. */
+    /** The longest time between the failure of the sending node and another node's takeover. */
     static final Duration HANDOVER_DELAY = Duration.ofSeconds(45);
 
-    /** This node's part in sending. */
+    /** This node's role in sending alerts. */
     public enum SenderRole {
         SENDER,
-        /** Another node sends, and none has undelivered messages. */
+        /**
+         * Another node is the sender and no alerts are undelivered, so due alerts can be assumed to
+         * have been sent.
+         */
         FOLLOWER,
-        /** Another node has undelivered messages, so nothing new counts as reported. */
+        /**
+         * Another node is the sender but some alerts are undelivered, so this node keeps new
+         * problems marked as unreported.
+         */
         STANDBY
     }
 
     /**
-     * @param reported the problem as people know it
-     * @param unreportedSince since when there is something that they do not know
-     * @param endedAt since when it is over
-     * @param improvedAt since when it is less severe than reported
+     * The alerting state of one problem.
+     * @param reported the problem as last reported to users; the baseline for detecting changes
+     * @param unreportedSince when the pending, unreported change was first seen
+     * @param improvedAt when the problem became less severe than reported
      */
     record TrackedProblem(
             Instant startedAt,
@@ -67,18 +75,16 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
         }
     }
 
-    /**
-     * The result of one look.
-     *
-     * @param alerts those that this node has to send
-     */
+    /** The tracker's next state, and the alerts that this node must send. */
     public record Result(AlertTracker next, List<Alert> alerts) {}
 
     public AlertTracker {
         problemsById = Map.copyOf(problemsById);
     }
 
-    /** Continues after a restart, with the alerts that were open and delivered before it. */
+    /**
+     * Rebuilds the tracker after a restart. The given alerts must be open and already delivered.
+     */
     public static AlertTracker restore(List<Alert> openAlerts) {
         return new AlertTracker(
                 openAlerts.stream()
@@ -89,12 +95,12 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
                                         (existing, _) -> existing)));
     }
 
-    /** Returns the IDs of all problems that are not over, reported or not. */
+    /** Returns the IDs of all ongoing problems, reported or not. */
     public Set<String> trackedIds() {
         return problemsById.keySet();
     }
 
-    /** Returns the problems that were reported and are not known to be over. */
+    /** Returns an alert for each reported problem that is still tracked. */
     public List<Alert> openAlerts() {
         return problemsById.values().stream()
                 .flatMap(problem ->
@@ -107,9 +113,8 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
     }
 
     /**
-     * Takes the current problems.
-     *
-     * @param resolution as {@link AlertResolution#outcome}
+     * Compares the current problems with the tracked ones and determines which alerts are due.
+     * @param resolution returns how a problem ended, see {@link AlertResolution#outcome}
      */
     public Result update(
             List<Concern> concerns,
@@ -138,7 +143,8 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
     }
 
     /**
-     * Whether a problem is over although its ID is in use: a VM that was down may run unprotected.
+     * Returns whether a problem has ended although another problem now uses its ID. For example, a
+     * VM that was down may now run unprotected.
      */
     public static boolean isSuperseded(
             Concern previous, Function<Concern, Optional<Transition>> resolution) {
@@ -217,7 +223,8 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
             SenderRole role,
             List<Alert> alerts) {
         var endedAt = outcome.map(_ -> tracked.endedAt().filter(now::isAfter).orElse(now));
-        // A resolution is not kept for a failing sender: it may be stale by then.
+        // Discard an ended problem even if the sender is failing to deliver alerts. The alert could
+        // be stale by the time this node takes over.
         if (endedAt.isEmpty()
                 || !countsAsSent(
                         endedAt.get().plus(SETTLE_DELAY), now, role == SenderRole.SENDER ? role : SenderRole.FOLLOWER)) {
@@ -232,7 +239,9 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
         return Optional.empty();
     }
 
-    /** Whether a message that is due then is sent now by this node, or was sent by another. */
+    /**
+     * Returns whether this node sends the alert now, or can assume that another node has sent it.
+     */
     private static boolean countsAsSent(Instant dueAt, Instant now, SenderRole role) {
         return switch (role) {
             case SENDER -> !now.isBefore(dueAt);
@@ -242,9 +251,9 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
     }
 
     /**
-     * All nodes come to the same if they can: by the journal, or else by when they saw it. Two
-     * occurrences of one problem are at least twice {@link #SETTLE_DELAY} apart, so they never have the
-     * same.
+     * Returns a start time that all nodes are likely to agree on: the time in the journal if it is
+     * recent, or else the observation time rounded down. Two occurrences of a problem are at least
+     * twice {@link #SETTLE_DELAY} apart, so they never share a start time.
      */
     private static Instant startTime(Concern concern, Instant observedAt) {
         long windowSeconds = 2 * SETTLE_DELAY.toSeconds();

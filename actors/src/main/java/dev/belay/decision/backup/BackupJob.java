@@ -10,10 +10,9 @@ import dev.belay.model.VmSpec;
 import java.util.Optional;
 
 /**
- * Everything that a server needs to make a backup and apply retention.
- *
- * @param history empty during an update from 0.2.0, whose nodes cannot send it; nothing is removed
- *     then
+ * The input for creating a backup and applying retention on a server.
+ * @param history empty during an upgrade from Belay 0.2.0, because old nodes do not send it. No
+ * backups are removed in that case.
  */
 public record BackupJob(@WireName("order") BackupParameters parameters, Disks disks, Optional<BackupContext> history) {
     /** The copy of the VM's disks to read. */
@@ -23,7 +22,7 @@ public record BackupJob(@WireName("order") BackupParameters parameters, Disks di
         ServerName server();
     }
 
-    /** Disks that a running replica has open. */
+    /** Disks that are open in a VM's running process (its replica). */
     public record InUse(RunRight replica) implements Disks {
         @Override
         public VmName vm() {

@@ -13,33 +13,33 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Keeps restores and removals of the same backup apart (safety.md 33). A lock expires unless it is
- * renewed, so a holder that crashed blocks nothing for long.
+ * Prevents a backup from being restored and removed at the same time (safety.md 33). A lock expires
+ * unless it is renewed, so a crashed holder cannot block others for long.
  */
 public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
     public static final BackupLocks NONE = new BackupLocks(List.of());
     public static final Duration LIFETIME = Duration.ofMinutes(15);
     public static final Duration RENEWAL_INTERVAL = LIFETIME.dividedBy(3);
 
-    /** The cluster version that introduced locks. */
     public static final int MIN_CLUSTER_VERSION = 4;
 
-    /** The state has to fit into one message. */
+    /** All locks must fit into one message between nodes. */
     private static final int MAX_LOCKS = 200;
 
     public BackupLocks {
         locks = List.copyOf(locks);
     }
 
-    /** A request from the holder of a lock. */
     public sealed interface Input {}
 
-    /** Takes or renews a lock. One that is not for removal is a pin. */
+    /**
+     * Acquires or renews a lock. If {@code forRemoval} is false, the lock pins the backup against
+     * removal.
+     */
     public record LockBackup(String id, @WireName("folder") String directory, boolean forRemoval) implements Input {}
 
     public record UnlockBackup(String id) implements Input {}
 
-    /** A change of the locks. */
     public sealed interface Event extends JournalEvent {
         String id();
     }
@@ -94,7 +94,9 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
         return locks.stream().filter(lock -> now.isBefore(lock.at().plus(LIFETIME)));
     }
 
-    /** Compares only the names, because several paths may lead to one target. */
+    /**
+     * Compares only the last path segment, because several paths may lead to the same directory.
+     */
     private boolean isBeingRemoved(String directory, Instant now) {
         var suffix = "/" + directory.substring(directory.lastIndexOf('/') + 1);
         return unexpiredLocks(now).anyMatch(lock -> lock.forRemoval() && lock.directory().endsWith(suffix));

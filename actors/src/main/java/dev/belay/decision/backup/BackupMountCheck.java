@@ -8,18 +8,19 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Decides whether a backup directory is still on the storage that earlier backups went to. Each
- * method returns the reason to refuse the backup, if there is one.
- *
- * @param fileSystem the type and source of what is mounted at {@code mountPoint} now
- * @param directoryExists whether there is a directory at that path
+ * Checks that a backup directory is still on the same storage as earlier backups. Each method
+ * returns the reason to refuse the backup, or empty if the check passes.
+ * @param fileSystem the type and source of the file system currently mounted at {@code mountPoint}
  */
 public record BackupMountCheck(
         String target, String mountPoint, String fileSystem, Predicate<String> directoryExists) {
     private static final String ACCEPT_MOUNT_HINT =
             "Mount the backup storage. If the change is intended, run one backup with --accept-mount";
 
-    /** Device names and addresses may change, so finding the last backup is proof enough. */
+    /**
+     * Compares the mount with that of earlier backups. Device names and addresses may change, so
+     * the check also passes if the latest backup is still present.
+     */
     public Optional<String> checkMountUnchanged(ServerName self, List<StoredBackup> previous) {
         if (previous.isEmpty() || directoryExists.test(previous.getLast().directory())) {
             return Optional.empty();
@@ -32,7 +33,8 @@ public record BackupMountCheck(
                                         && backup.mountPoint().equals(latest.mountPoint()))
                         .findFirst();
         var baseline = localBackup.orElse(latest);
-        // Each server may have its own disk there, so between servers only the mount point counts.
+        // Each server may mount its own disk at this path, so compare only the mount point if
+        // another server created the earlier backup.
         boolean isSameMount =
                 baseline.mountPoint().equals(mountPoint)
                         && (localBackup.isEmpty()
@@ -51,7 +53,10 @@ public record BackupMountCheck(
                                         ACCEPT_MOUNT_HINT));
     }
 
-    /** Belay 0.2.0 recorded no mounts, so its schedules are checked by their backups. */
+    /**
+     * Checks that a schedule's earlier backups are still present. This is the fallback for backups
+     * from Belay 0.2.0, which did not record mounts.
+     */
     public Optional<String> checkEarlierBackupsExist(BackupContext history) {
         boolean areBackupsMissing =
                 history.previous().isEmpty()

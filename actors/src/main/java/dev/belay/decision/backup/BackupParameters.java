@@ -7,14 +7,15 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Where a backup goes.
- *
- * @param directory does not exist yet, and does when the backup is whole; the folder around it is the
- *     user's, on the server that makes the backup. A relative one is in its disk directory
- * @param specification of a VM that begins with these disks, for whoever restores it
- * @param keep how many backups of its series may stay there; older ones go when this one is whole.
- *     0: all stay
- * @param protectedDirectories folders with images of VMs that exist: they stay whatever {@code keep} says
+ * The destination and retention settings of one backup.
+ * @param directory the backup's directory on the server. It appears only once the backup is
+ * complete. Its parent directory is managed by the user. A relative path is resolved against the
+ * server's disk directory.
+ * @param specification the VM spec to use when this backup is restored
+ * @param keep how many backups of the same series (such as daily or manual) to retain afterward, or
+ * 0 to retain all
+ * @param protectedDirectories directories that retention must keep, because existing VMs use their
+ * images
  */
 public record BackupParameters(@WireName("folder") String directory, String specification, int keep, @WireName("needed") Set<String> protectedDirectories) {
     /** Where snapshots go if the VM has no backup schedule. */
@@ -24,7 +25,7 @@ public record BackupParameters(@WireName("folder") String directory, String spec
         protectedDirectories = Set.copyOf(protectedDirectories);
     }
 
-    /** Tells why Belay cannot save such a VM; empty: it can. */
+    /** Returns the reason why the VM cannot be backed up, or empty if it can. */
     public static Optional<String> unsupportedReason(VmSpec spec) {
         return spec.disks().stream()
                 .filter(disk -> disk.writesToPath() && disk.kind() != DiskKind.MIRRORED)

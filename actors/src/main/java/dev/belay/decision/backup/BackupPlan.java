@@ -10,14 +10,11 @@ import java.time.ZoneId;
 import java.util.Optional;
 
 /**
- * The backups that Belay makes of one VM by itself, and how the last ones went. The first is due at
- * once, so that a wrong folder shows while somebody looks. One that could not be made at its time
- * stays due until it is made.
- *
- * @param createdAt when somebody wished so
- * @param lastSuccess the newest backup that is whole
- * @param lastFailure the last try, if it failed
- * @param failures how many tries in a row have failed
+ * A VM's backup schedule and its latest results. The first backup is due immediately, so that a
+ * wrong directory is noticed while the operator is still watching. A backup that cannot run on time
+ * stays due until it succeeds.
+ * @param lastFailure the latest attempt, if it failed
+ * @param failures the number of consecutive failed attempts
  */
 public record BackupPlan(
         VmName vm,
@@ -27,25 +24,32 @@ public record BackupPlan(
         @WireName("failed") Optional<BackupAttempt> lastFailure,
         int failures) {
 
-    /** A backup may wait for others, and take hours itself. After this time it counts as missed. */
+    /**
+     * How late a backup may be before it counts as missed. It may queue behind others and take
+     * hours.
+     */
     public static final Duration MISSED_AFTER = Duration.ofHours(12);
 
-    /** The wait doubles with each failure, for each try may fill the target to its end. */
+    /**
+     * The delay before the first retry. It doubles with each failure, because every attempt may
+     * fill up the target storage.
+     */
     private static final Duration INITIAL_BACKOFF = Duration.ofMinutes(5);
 
     private static final int MAX_BACKOFF_DOUBLINGS = 8;
 
-    /** What is noted so far ahead was noted by a wrong clock, and must hold no backup up. */
+    /**
+     * A timestamp that lies more than this far in the future comes from a wrong clock, and must not
+     * delay backups.
+     */
     private static final Duration MAX_CLOCK_SKEW = Duration.ofDays(1);
 
     /**
-     * Where backups go, and when.
-     *
-     * @param keep how many stay in the folder; 0: all
-     * @param zone where it is that time, like Europe/Berlin
+     * The target directory and time of day of a daily backup.
+     * @param keep how many backups to retain, or 0 to retain all
+     * @param zone a time zone ID such as Europe/Berlin
      */
     public record DailySchedule(@WireName("folder") String directory, int keep, int hour, int minute, String zone) {
-        /** Whether there is such a time in such a place. */
         boolean hasValidTime() {
             try {
                 var _ = LocalTime.of(hour, minute);
@@ -56,7 +60,6 @@ public record BackupPlan(
             }
         }
 
-        /** When it is this time next. */
         private Instant nextRunAfter(Instant time) {
             var zoneId = ZoneId.of(zone);
             var day = time.atZone(zoneId).toLocalDate();
@@ -68,11 +71,12 @@ public record BackupPlan(
     }
 
     /**
-     * What came of one try. Its times are by the clock of the node that made it, which also says
-     * when the next is due: by another clock that might be at once, again and again.
-     *
-     * @param directory has the whole backup; empty: there is none
-     * @param detail why there is none; or which server made it, and what it lacks
+     * The result of one backup attempt. One node both records these times and decides when the next
+     * backup is due. With two different clocks, a backup could be due again immediately after every
+     * run.
+     * @param directory the location of the complete backup, or empty if the attempt failed
+     * @param detail after a failure, the reason; after a success, the server's name and any
+     * limitations of the backup
      */
     public record BackupAttempt(@WireName("began") Instant startedAt, @WireName("ended") Instant endedAt, @WireName("folder") Optional<String> directory, @WireName("remark") String detail) {
         private boolean hasPlausibleTime(Instant now) {
@@ -90,24 +94,23 @@ public record BackupPlan(
                 : new BackupPlan(vm, schedule, createdAt, lastSuccess, Optional.of(attempt), failures + 1);
     }
 
-    /** Whether somebody wished the other plan at the same time, whatever came of it since. */
+    /** Returns whether both plans stem from the same scheduling request, ignoring their results. */
     public boolean isSameSchedule(BackupPlan other) {
         return vm.equals(other.vm) && createdAt.equals(other.createdAt);
     }
 
-    /** Whether this was the last try. */
     public boolean isLatestAttempt(BackupAttempt attempt) {
         return lastFailure.or(() -> lastSuccess).filter(attempt::equals).isPresent();
     }
 
-    /** From when on the next backup is wanted; that may be long ago. */
+    /** Returns when the next backup is due, which may be far in the past. */
     public Instant dueAt(Instant now) {
         return lastSuccess.filter(attempt -> attempt.hasPlausibleTime(now))
                 .map(attempt -> schedule.nextRunAfter(attempt.startedAt()))
                 .orElse(createdAt.isAfter(now) ? now : createdAt);
     }
 
-    /** When Belay tries next, if the VM runs then. */
+    /** Returns the earliest time of the next attempt, including any backoff after a failure. */
     public Instant nextAttemptAt(Instant now) {
         return lastFailure.filter(attempt -> attempt.hasPlausibleTime(now))
                 .map(this::retryAt)
@@ -124,7 +127,7 @@ public record BackupPlan(
         return backoffEnd.isBefore(nextScheduledRun) ? backoffEnd : nextScheduledRun;
     }
 
-    /** Whether the last try failed, or a backup is missed for whatever reason. */
+    /** Returns whether the latest attempt failed or a backup is overdue. */
     public boolean needsAttention(Instant now) {
         return lastFailure.isPresent() || now.isAfter(dueAt(now).plus(MISSED_AFTER));
     }

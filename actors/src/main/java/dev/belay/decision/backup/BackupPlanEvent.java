@@ -9,23 +9,22 @@ import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.Optional;
 
-/** What happened to daily backups, as stored for ever. */
+/** A change to backup schedules, backups or snapshots. These events are stored permanently. */
 public sealed interface BackupPlanEvent extends JournalEvent {
     /**
-     * Somebody wants backups of a VM.
-     *
-     * @param schedule empty: no longer
+     * A VM's backup schedule was changed.
+     * @param schedule empty if the schedule was removed
      */
     record BackupsPlanned(Instant at, VmName vm, @WireName("daily") Optional<DailySchedule> schedule)
             implements BackupPlanEvent {}
 
-    /** A planned backup is whole, or has failed. */
+    /** A scheduled backup completed or failed. */
     record BackupTried(Instant at, VmName vm, @WireName("tried") BackupAttempt attempt) implements BackupPlanEvent {}
 
     /** A backup is complete, whether scheduled or manual. */
     record BackupStored(Instant at, VmName vm, StoredBackup backup) implements BackupPlanEvent {}
 
-    /** A step in the life of a snapshot. */
+    /** A change of a snapshot's status. */
     sealed interface SnapshotEvent extends BackupPlanEvent {
         SnapshotRecord snapshot();
     }
@@ -38,7 +37,10 @@ public sealed interface BackupPlanEvent extends JournalEvent {
     record SnapshotFailed(Instant at, VmName vm, SnapshotRecord snapshot)
             implements SnapshotEvent {}
 
-    /** A backup or snapshot was removed other than by retention. One never saved has no folder. */
+    /**
+     * A backup or snapshot was removed. Removals by retention do not produce this event. The
+     * directory is empty if the snapshot was never saved.
+     */
     record BackupRemoved(Instant at, VmName vm, String vmId, String name, @WireName("folder") String directory)
             implements BackupPlanEvent {}
 }

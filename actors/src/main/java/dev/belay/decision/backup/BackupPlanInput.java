@@ -8,18 +8,18 @@ import dev.belay.model.VmName;
 import java.time.Instant;
 import java.util.Optional;
 
-/** What is said about daily backups. */
+/** A request to change a backup schedule, or to record the result of a backup or snapshot. */
 public sealed interface BackupPlanInput {
-    /** An operator wants them so; empty: no longer. */
+    /** Sets a VM's backup schedule, or removes it if {@code schedule} is empty. */
     record PlanBackups(VmName vm, @WireName("daily") Optional<DailySchedule> schedule) implements BackupPlanInput {}
 
     /**
-     * The node that made a backup tells what came of it.
-     *
-     * @param planCreatedAt the {@link BackupPlan#createdAt} of the plan that it followed
+     * Records the result of a scheduled backup.
+     * @param planCreatedAt identifies the plan that the backup ran under, see {@link
+     * BackupPlan#createdAt}
      */
     @WireName("TellBackup") record RecordAttempt(VmName vm, @WireName("planned") Instant planCreatedAt, @WireName("tried") BackupAttempt attempt) implements BackupPlanInput {
-        /** Whether the plans lack this news, and still have the plan that it is about. */
+        /** Returns whether the plan still exists and has not recorded this attempt yet. */
         public boolean isNewTo(BackupPlans plans) {
             return plans.find(vm)
                     .filter(plan -> plan.createdAt().equals(planCreatedAt) && !plan.isLatestAttempt(attempt))
@@ -27,7 +27,7 @@ public sealed interface BackupPlanInput {
         }
     }
 
-    /** A node reports where a completed backup is, and what retention removed. */
+    /** Records the location of a completed backup, and which backups retention removed. */
     record RecordBackup(VmName vm, StoredBackup backup) implements BackupPlanInput {}
 
     record RecordSnapshot(VmName vm, SnapshotRecord snapshot) implements BackupPlanInput {}
@@ -35,6 +35,6 @@ public sealed interface BackupPlanInput {
     record RemoveBackup(VmName vm, String vmId, String name, @WireName("folder") String directory)
             implements BackupPlanInput {}
 
-    /** Drops the results of the schedule that was set at {@code planCreatedAt}, for a new VM. */
+    /** Clears the results of a plan, so that a new VM of the same name does not inherit them. */
     record RestartSchedule(VmName vm, @WireName("planned") Instant planCreatedAt) implements BackupPlanInput {}
 }

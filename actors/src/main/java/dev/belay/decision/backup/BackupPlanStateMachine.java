@@ -13,11 +13,12 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * Keeps the plans of daily backups, and what came of them. Only a backup's end is stored: if the
- * node that makes it dies, it is still due, and the next node begins it anew.
+ * The pure state machine for backup schedules and their results. A scheduled backup is recorded
+ * only when it ends. If its node fails before then, the backup stays due and another node starts it
+ * again.
  */
 public final class BackupPlanStateMachine {
-    /** All plans go from node to node in one message. */
+    /** All plans must fit into one message between nodes. */
     static final int MAX_PLANS = 200;
 
     private BackupPlanStateMachine() {}
@@ -65,7 +66,7 @@ public final class BackupPlanStateMachine {
         return new Accepted<>(List.of(event), List.of());
     }
 
-    /** Exhaustive over events and free of rules. */
+    /** Applies an event unconditionally. All validation belongs in {@link #decide}. */
     public static BackupPlans apply(BackupPlans state, BackupPlanEvent event) {
         return switch (event) {
             case BackupsPlanned(var at, var vm, var schedule) ->

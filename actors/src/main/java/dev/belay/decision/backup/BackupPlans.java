@@ -10,10 +10,9 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * All backups that Belay makes by itself. A plan belongs to a name, as mirrored disks do: it holds
- * for a VM that is deleted and restored, too.
- *
- * @param plans in the order of their VMs' names
+ * The backup schedules of all VMs. A plan is tied to the VM's name, so it still applies after the
+ * VM is deleted and restored.
+ * @param plans sorted by VM name
  */
 public record BackupPlans(@WireName("all") List<BackupPlan> plans) {
     public static final BackupPlans EMPTY = new BackupPlans(List.of());
@@ -27,9 +26,8 @@ public record BackupPlans(@WireName("all") List<BackupPlan> plans) {
     }
 
     /**
-     * The plan whose backup has waited longest; empty: none is to be made now.
-     *
-     * @param canBackUp whether a VM has a complete copy of its disks
+     * Returns the plan whose backup has been due longest, or empty if none can run now.
+     * @param canBackUp tests whether a VM has a complete copy of its disks
      */
     public Optional<BackupPlan> nextDue(Instant now, Predicate<VmName> canBackUp) {
         return plans.stream()
@@ -37,9 +35,7 @@ public record BackupPlans(@WireName("all") List<BackupPlan> plans) {
                 .min(Comparator.comparing(plan -> plan.nextAttemptAt(now)));
     }
 
-    /**
-     * @param plan empty: that VM has none any more
-     */
+    /** Returns a copy with the VM's plan replaced, or removed if {@code plan} is empty. */
     BackupPlans with(VmName vm, Optional<BackupPlan> plan) {
         return new BackupPlans(
                 Stream.concat(plans.stream().filter(other -> !other.vm().equals(vm)), plan.stream())

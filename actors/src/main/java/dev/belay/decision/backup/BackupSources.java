@@ -6,11 +6,14 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Recognizes disks that are created from a backup, where each image is named after its disk. */
+/**
+ * Recognizes disks whose source image belongs to a backup. In a backup, each image file is named
+ * after its disk.
+ */
 public final class BackupSources {
     private BackupSources() {}
 
-    /** Returns the directories that may be backups, among those with the VM's source images. */
+    /** Returns the directories that contain the VM's source images and appear to be backups. */
     public static List<String> candidateDirectories(VmSpec spec) {
         return mirroredDisks(spec)
                 .filter(disk ->
@@ -21,7 +24,10 @@ public final class BackupSources {
                 .toList();
     }
 
-    /** Returns the backup that all mirrored disks come from. Attaching one disk is no restore. */
+    /**
+     * Returns the backup that all mirrored disks come from. Attaching a single disk from a backup
+     * does not count as a restore.
+     */
     public static Optional<String> restoredFrom(VmSpec spec) {
         var directories = candidateDirectories(spec);
         return directories.size() == 1 && mirroredDisks(spec).allMatch(BackupSources::isNamedAfterDisk)

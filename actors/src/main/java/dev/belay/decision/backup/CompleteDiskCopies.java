@@ -5,11 +5,17 @@ import dev.belay.model.RunRight;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Finds the complete, current copies of a VM's disks. A copy that is being filled is not one. */
+/**
+ * Finds the complete, up-to-date copies of a VM's disks. Copies that are still syncing are
+ * excluded.
+ */
 public final class CompleteDiskCopies {
     private CompleteDiskCopies() {}
 
-    /** Lists the copy that no guest uses first. */
+    /**
+     * Returns the copies. If the VM has a copy on a second server (a mirror or lockstep secondary),
+     * that copy comes first.
+     */
     public static List<BackupJob.Disks> of(VmState.Present vm) {
         return switch (vm) {
             case VmState.Running s ->
@@ -41,7 +47,6 @@ public final class CompleteDiskCopies {
         return replicas.<BackupJob.Disks>map(BackupJob.InUse::new).toList();
     }
 
-    /** Explains why there is none. */
     public static String unavailableReason(VmState.Present vm) {
         var name = vm.vm().spec().name();
         return switch (vm) {

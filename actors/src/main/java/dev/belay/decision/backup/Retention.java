@@ -5,19 +5,22 @@ import java.util.List;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 
-/** Decides which backups of a series are removed when a new one is complete. */
+/**
+ * Decides which old backups to remove after a new backup completes. Each series (such as daily or
+ * manual) is handled separately.
+ */
 public final class Retention {
-    /** The names of the removed backups have to fit into one message. */
+    /** The names of the removed backups must fit into one message between nodes. */
     private static final int MAX_REMOVED = 500;
 
     private Retention() {}
 
     /**
-     * Returns the backups to remove so that {@code keep} are left, counting the new one. Duplicates
-     * go first, or the schedule of a stopped VM would replace its history with copies of one state.
-     *
-     * @param olderBackups the complete backups before the new one
-     * @param isDuplicate whether a backup has the same content as the new one
+     * Returns the backups to remove so that {@code keep} are left, including the new backup.
+     * Duplicates are removed first, because scheduled backups of a stopped VM would otherwise
+     * replace its history with identical copies.
+     * @param olderBackups the complete backups that precede the new backup
+     * @param isDuplicate whether a backup has the same content as the new backup
      */
     public static <B> List<B> selectForRemoval(
             List<B> olderBackups, int keep, Predicate<B> isDuplicate, ToLongFunction<B> sequence) {

@@ -7,12 +7,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What the cluster log knows of a snapshot, whether or not a server can read it now.
- *
- * @param id identifies one attempt to take it
- * @param node the server that stored it; until then, the node that runs its task
- * @param directory empty unless it is saved
- * @param error empty unless it failed
+ * The journal's record of a VM snapshot. The record is available even if no server can currently
+ * read the snapshot.
+ * @param id identifies one attempt to take the snapshot
+ * @param node the server that stored the snapshot; while the snapshot is pending, the node that
+ * runs the task
+ * @param directory empty until the snapshot is saved
+ * @param error empty unless the attempt failed
  */
 public record SnapshotRecord(
         String id,
@@ -22,7 +23,6 @@ public record SnapshotRecord(
         ServerName node,
         @WireName("folder") String directory,
         String error) {
-    /** The cluster version that introduced these records. */
     public static final int MIN_CLUSTER_VERSION = 4;
 
     private static final int MAX_ERROR_LENGTH = 400;
@@ -47,8 +47,8 @@ public record SnapshotRecord(
     }
 
     /**
-     * Returns a VM's records after this one. The first attempt in the log gets a name, and a late
-     * failure does not replace a success.
+     * Merges this record into a VM's records. If two attempts use the same name, the first in the
+     * journal wins. A late failure does not replace a success.
      */
     public List<SnapshotRecord> appliedTo(List<SnapshotRecord> records) {
         boolean isNameTaken =
@@ -67,7 +67,7 @@ public record SnapshotRecord(
         return List.copyOf(updated);
     }
 
-    /** Whether news about the snapshot with this name and directory makes this record obsolete. */
+    /** Returns whether an event for the given snapshot makes this record obsolete. */
     public boolean isReplacedBy(String otherName, String otherDirectory) {
         return name.equals(otherName) && (failed() || directory.equals(otherDirectory));
     }

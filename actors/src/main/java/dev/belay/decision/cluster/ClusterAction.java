@@ -1,7 +1,10 @@
 package dev.belay.decision.cluster;
 
-/** Work that the cluster's entity hands out. */
+/** A side effect requested by {@link ClusterStateMachine}. */
 public sealed interface ClusterAction {
-    /** Say TimeOver for this number when what is left of it is over. */
+    /**
+     * Schedules {@link ClusterInput.DisarmExpired} for the end of the period, to enable automatic
+     * failover again.
+     */
     record ScheduleRearm(long periodNumber, DisarmPeriod period) implements ClusterAction {}
 }

@@ -5,15 +5,14 @@ import dev.belay.model.JournalEvent;
 import dev.belay.model.LeaseTerms;
 import java.time.Instant;
 
-/** What happened to the cluster as a whole, as stored for ever. */
+/** A change to the {@link ClusterState}. These events are stored permanently. */
 public sealed interface ClusterEvent extends JournalEvent {
-    /**
-     * @param periodNumber counts from 1
-     */
+    /** Automatic failover was disabled. Periods are numbered from 1. */
     record ClusterDisarmed(Instant at, @WireName("number") long periodNumber, @WireName("disarm") DisarmPeriod period) implements ClusterEvent {}
 
-    /** All servers that are admitted from here on have these. */
+    /** All servers admitted after this event must use these lease settings. */
     record LeaseTermsSet(Instant at, LeaseTerms terms) implements ClusterEvent {}
 
+    /** Automatic failover was enabled again. */
     record ClusterArmed(Instant at, @WireName("why") String reason) implements ClusterEvent {}
 }

@@ -4,26 +4,28 @@ import dev.belay.model.WireName;
 import dev.belay.model.LeaseTerms;
 import java.time.Duration;
 
-/** What the cluster's entity is told. */
+/** An input to {@link ClusterStateMachine}. */
 public sealed interface ClusterInput {
-    /** An operator's wish. */
+    /** A request from an operator. */
     sealed interface Request extends ClusterInput {}
 
     /**
-     * Disarm automatic moves for {@code duration}; while they are stopped: for so long from now on.
+     * Disables automatic failover for the given duration from now, replacing any current period.
      */
     record Disarm(@WireName("length") Duration duration, @WireName("by") String requestedBy, String reason) implements Request {}
 
-    /** Move VMs again. */
+    /** Enables automatic failover again. */
     record Arm() implements Request {}
 
     /**
-     * A server asks to be admitted with these. The first ones are the cluster's.
-     *
-     * @param replaceExisting an operator wants them to be the cluster's from now on
+     * Proposes the lease settings of a server that requests admission. The first proposal becomes
+     * the cluster's settings.
+     * @param replaceExisting whether an operator asked to replace the cluster's settings
      */
     @WireName("OfferTerms") record ProposeLeaseTerms(LeaseTerms terms, boolean replaceExisting) implements ClusterInput {}
 
-    /** The time of the disarming of this number is over, on the waiter's own clock. */
+    /**
+     * The period of a {@link Disarm} request has elapsed, according to the node that ran the timer.
+     */
     @WireName("TimeOver") record DisarmExpired(long periodNumber) implements ClusterInput {}
 }

@@ -4,21 +4,27 @@ import dev.belay.model.WireName;
 import dev.belay.model.LeaseTerms;
 import java.util.Optional;
 
-/** What holds for the cluster as a whole. */
+/**
+ * Cluster-wide state: whether automatic failover is enabled (armed), and the timing of the leases
+ * that permit servers to run VMs.
+ */
 public sealed interface ClusterState {
     ClusterState INITIAL = new Armed(0, Optional.empty());
 
-    /** How often it was disarmed, so that each time is known by its number. */
+    /**
+     * Returns how many times the cluster has been disarmed. The count is also the number of the
+     * latest {@link DisarmPeriod}.
+     */
     long disarmCount();
 
-    /** Empty until the first server asks to be admitted. */
+    /** Returns the lease settings, or empty until the first server requests admission. */
     Optional<LeaseTerms> leaseTerms();
 
     Optional<DisarmPeriod> disarmPeriod();
 
     ClusterState with(LeaseTerms leaseTerms);
 
-    /** Belay moves VMs by itself. */
+    /** Automatic failover is enabled. */
     record Armed(@WireName("number") long disarmCount, @WireName("terms") Optional<LeaseTerms> leaseTerms) implements ClusterState {
         @Override
         public Optional<DisarmPeriod> disarmPeriod() {
@@ -31,7 +37,7 @@ public sealed interface ClusterState {
         }
     }
 
-    /** Belay moves no VM and fences no server by itself, for a while. */
+    /** Automatic failover and fencing are temporarily disabled. */
     record Disarmed(@WireName("number") long disarmCount, @WireName("why") DisarmPeriod period, @WireName("terms") Optional<LeaseTerms> leaseTerms)
             implements ClusterState {
         @Override

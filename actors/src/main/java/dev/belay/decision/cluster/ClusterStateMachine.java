@@ -17,21 +17,19 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Whether Belay moves VMs by itself, as plain values.
+ * The pure state machine that tracks whether automatic failover is enabled (armed).
  *
  * <pre>
- *  Armed --Disarm--> Disarmed --Arm, TimeOver--> Armed
+ *  Armed --Disarm--> Disarmed --Arm, DisarmExpired--> Armed
  *                    ^    |
  *                    +----+ Disarm
  * </pre>
  *
- * <p>And which lease terms all its servers have: those of the first one that asked.
+ * <p>It also stores the lease settings, which must be equal on all servers. The first server to join supplies them.
  *
- * <p>Others see it in their view and heed it as advice: a moment too late or too early costs a move
- * or delays one, and never a second copy.
+ * <p>The VM and server state machines treat the armed state as advisory. A stale value can cause or delay a failover, but never makes a VM run twice.
  */
 public final class ClusterStateMachine {
-    /** A cluster is never without its protection for longer than this. */
     public static final Duration MAX_DISARM_DURATION = Duration.ofHours(24);
 
     private ClusterStateMachine() {}
@@ -73,7 +71,7 @@ public final class ClusterStateMachine {
         };
     }
 
-    /** Exhaustive over events and free of rules. */
+    /** Applies an event unconditionally. All validation belongs in {@link #decide}. */
     public static ClusterState apply(ClusterState state, ClusterEvent event) {
         return switch (event) {
             case ClusterDisarmed(_, var periodNumber, var period) ->
@@ -83,7 +81,7 @@ public final class ClusterStateMachine {
         };
     }
 
-    /** Why a node with these terms is not admitted; empty: it is, as far as they go. */
+    /** Returns the reason to refuse a node whose lease settings differ, or empty if they match. */
     public static Optional<String> checkLeaseTerms(LeaseTerms clusterTerms, LeaseTerms nodeTerms) {
         return clusterTerms.equals(nodeTerms)
                 ? Optional.empty()
@@ -92,7 +90,7 @@ public final class ClusterStateMachine {
                                 .formatted(nodeTerms.toConfigString(), clusterTerms.toConfigString()));
     }
 
-    /** What to send again after a restart, from the state alone. */
+    /** Returns the actions to repeat after a restart, derived from the state alone. */
     public static List<ClusterAction> pendingActions(ClusterState state) {
         return switch (state) {
             case Armed _ -> List.of();

@@ -17,16 +17,17 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The servers as the deciding node knows them: journal and reachability together. Advice for
- * placement, never proof.
+ * One node's view of the cluster. It combines the state in the event journal with the current
+ * reachability of the servers. It guides placement, but may be stale and is never proof that a
+ * server has stopped.
  *
- * @param disarmPeriod while automatic moves are switched off
- * @param claims of VMs that wait for room or soon will
- * @param shortages VMs that would find no room elsewhere if all VMs of their server needed some;
- *     looked for only when people are told
- * @param estimates likewise
- * @param votes likewise
- * @param relatedVms the wanted VMs that the placement or start of others depends on
+ * <p>The shortages, estimates and votes are filled in only for reports to users.
+ * @param disarmPeriod present while automatic failover is disabled
+ * @param claims the memory that is needed by VMs that are waiting, or about to wait, for a server
+ * @param shortages the VMs that would not fit elsewhere if all VMs of their server had to fail over
+ * @param votes which voting nodes respond, and whether they form a quorum
+ * @param relatedVms the VMs that should be running and that affect the placement or start of other
+ * VMs
  */
 public record ClusterView(
         List<ServerView> servers,
@@ -45,13 +46,11 @@ public record ClusterView(
         relatedVms = Map.copyOf(relatedVms);
     }
 
-    /** No shortage is known. */
     public ClusterView(
             List<ServerView> servers, Optional<DisarmPeriod> disarmPeriod, List<MemoryClaim> claims) {
         this(servers, disarmPeriod, claims, Map.of(), ProgressEstimates.NONE, QuorumStatus.UNKNOWN, Map.of());
     }
 
-    /** Armed, and nobody waits. */
     public ClusterView(List<ServerView> servers) {
         this(servers, Optional.empty(), List.of());
     }
@@ -68,7 +67,7 @@ public record ClusterView(
         return new ClusterView(servers, disarmPeriod, claims, shortages, estimates, newVotes, relatedVms);
     }
 
-    /** Gives the view that there would be if this were so of that server. */
+    /** Returns a copy in which the server of the same name is replaced. */
     public ClusterView with(ServerView replacement) {
         return new ClusterView(
                 servers.stream()
@@ -82,7 +81,6 @@ public record ClusterView(
                 relatedVms);
     }
 
-    /** Gives the view that there would be without a disarming. */
     public ClusterView asArmed() {
         return new ClusterView(
                 servers, Optional.empty(), claims, shortages, estimates, votes, relatedVms);
@@ -103,12 +101,12 @@ public record ClusterView(
         return new ClusterView(servers, disarmPeriod, claims, shortages, estimates, votes, vms);
     }
 
-    /** Returns the view as if that VM were booting on this server. */
+    /** Returns the view as if the VM were booting on the given server. */
     public ClusterView withBooting(VmName vm, ServerName server) {
         return withVmOn(vm, server, false);
     }
 
-    /** Returns the view as if that VM had moved to this server without a reboot. */
+    /** Returns the view as if the VM had migrated to the given server without a reboot. */
     public ClusterView withMigrated(VmName vm, ServerName server) {
         return withVmOn(vm, server, true);
     }
@@ -120,7 +118,7 @@ public record ClusterView(
         return withRelatedVms(updated);
     }
 
-    /** Counts the VMs on a server that this one should stay apart from. */
+    /** Counts the other VMs on a server that are in the given VM's anti-affinity group. */
     public long antiAffinityConflicts(VmSpec vm, ServerName server) {
         var group = vm.placement().apart();
         return group.isEmpty()
@@ -134,10 +132,9 @@ public record ClusterView(
     }
 
     /**
-     * A VM that has an anti-affinity group, or that another one starts after.
-     *
-     * @param server where it runs or is about to
-     * @param isUp whether it has run long enough to have booted
+     * A VM that belongs to an anti-affinity group or is a start dependency of another VM.
+     * @param server where the VM runs or is about to run
+     * @param isUp whether the VM has run long enough to have booted
      */
     public record RelatedVm(Optional<String> antiAffinityGroup, Optional<ServerName> server, boolean isUp) {}
 
@@ -145,14 +142,13 @@ public record ClusterView(
         return servers.stream().filter(server -> server.name().equals(name)).findFirst();
     }
 
-    /** Whether what is on this server shall leave it. */
     public boolean isInMaintenance(ServerName name) {
         return server(name).filter(server -> server.maintenance().isPresent()).isPresent();
     }
 
     /**
-     * Whether a server other than {@code currentServer} has just come, and has not told yet what it runs VMs
-     * with. What cannot leave {@code currentServer} now may be able to in a moment.
+     * Returns whether another server has just joined and has not reported its QEMU version yet.
+     * That server may soon become a migration target.
      */
     public boolean isAnotherServerInitializing(ServerName currentServer) {
         return servers.stream()
@@ -160,22 +156,25 @@ public record ClusterView(
                 .anyMatch(server -> server.live() && server.reachable() && server.qemu().isEmpty());
     }
 
-    /** The sickest part of this server that such a VM uses. */
     public Optional<Component> worstUnhealthyComponent(ServerName name, VmSpec vm) {
         return server(name).flatMap(server -> server.worstUnhealthyComponent(vm));
     }
 
     /**
-     * @param live admitted and not fenced
-     * @param reachable a member of the cluster that answers
-     * @param suspect live, but its lease is waited out, as it did not answer
-     * @param quarantined lost so often that it gets new VMs only when no other one can take them
-     * @param fencingSuspended does not answer, and is not fenced because most servers do not
+     * A server's state, as far as it affects placement.
+     * @param live whether the server is admitted and not fenced
+     * @param reachable whether the server is a cluster member and responds
+     * @param suspect whether the server has stopped responding, and the cluster is waiting for its
+     * lease to expire. It still counts as live
+     * @param quarantined whether the server has failed so often that it gets new VMs only as a last
+     * resort
+     * @param fencingSuspended whether the server is unresponsive but is not being fenced, because
+     * most servers are unresponsive
      * @param freeMiB memory that no VM has reserved
-     * @param maintenance while it is to be empty
-     * @param qemu empty: not told yet
-     * @param components how its parts are, as far as it has told
-     * @param missingPrerequisites what keeps it from starting a VM that it may have to take, as far as it has told
+     * @param maintenance present while the server must be kept free of VMs
+     * @param qemu empty until the server has reported it
+     * @param components the last reported health of its hardware
+     * @param missingPrerequisites the server's report, per VM, of what it lacks to start that VM
      */
     @RecordBuilder
     public record ServerView(
@@ -198,7 +197,6 @@ public record ClusterView(
             missingPrerequisites = Map.copyOf(missingPrerequisites);
         }
 
-        /** Nothing is known of its parts. */
         public ServerView(
                 ServerName name,
                 Incarnation incarnation,
@@ -227,12 +225,11 @@ public record ClusterView(
                     Map.of());
         }
 
-        /** Reachable, not fenced and not in doubt: it can be given work. */
         public boolean acceptsWork() {
             return live && reachable && !suspect;
         }
 
-        /** The sickest of its parts that such a VM uses. */
+        /** Considers only the components that the VM uses. */
         public Optional<Component> worstUnhealthyComponent(VmSpec vm) {
             return components.stream()
                     .filter(Component::isSick)
@@ -240,7 +237,6 @@ public record ClusterView(
                     .max(Comparator.comparing(Component::health));
         }
 
-        /** The sickest of its parts of this kind. */
         public Optional<Component> worstUnhealthyComponent(Component.Kind kind) {
             return components.stream()
                     .filter(component -> component.kind() == kind && component.isSick())
@@ -257,17 +253,15 @@ public record ClusterView(
             };
         }
 
-        /** Gives this server as if it had not been lost so often. */
         public ServerView withoutQuarantine() {
             return withQuarantined(false);
         }
 
-        /** Gives this server as if it had so much memory that no VM has reserved. */
         public ServerView withFreeMemory(int newFreeMiB) {
             return withFreeMiB(newFreeMiB);
         }
 
-        /** Gives this server as if it answered, and nothing were on it. */
+        /** Returns this server as if it were responding again and ran no VMs. */
         public ServerView asRecovered() {
             return with().live(true)
                     .reachable(true)
@@ -279,10 +273,10 @@ public record ClusterView(
     }
 
     /**
-     * A VM that shall run and has no room yet.
-     *
-     * @param excludedServers servers that it cannot have now: they refused it, or it may not move there
-     * @param awaitsStartOrder whether it waits only for its start order, which is limited in time
+     * The memory needed by a VM that should run but has not been placed yet.
+     * @param excludedServers servers that refused the VM or are ruled out as failover targets
+     * @param awaitsStartOrder whether the VM is waiting only for its dependencies to start. That
+     * wait has a time limit.
      */
     public record MemoryClaim(
             VmName vm,
@@ -301,11 +295,12 @@ public record ClusterView(
     }
 
     /**
-     * There is room elsewhere for one VM of a server, and not for all of them.
-     *
-     * @param competingVms those of the same server that take the room, or some of them
-     * @param unlistedCount how many else do
-     * @param missingMiB on the server that comes closest
+     * A VM's memory shortage in a failover. The VM would fit on another server by itself, but not
+     * together with the other VMs of its server.
+     * @param competingVms the VMs of the same server that are placed first. The list may be
+     * truncated.
+     * @param unlistedCount how many VMs were omitted from that list
+     * @param missingMiB the smallest shortfall on any eligible server
      */
     public record Shortage(List<VmName> competingVms, int unlistedCount, int missingMiB) {
         public Shortage {

@@ -5,21 +5,22 @@ import java.time.Duration;
 import java.time.Instant;
 
 /**
- * Automatic moves are switched off for a while.
- *
- * @param requestedBy who asked for it, as they said
+ * A period during which automatic failover is disabled.
+ * @param requestedBy the requester's name, as given in the request
  */
 public record DisarmPeriod(Instant at, @WireName("length") Duration duration, @WireName("by") String requestedBy, String reason) {
-    /** For people: the clock that it is read by may be another one. */
+    /**
+     * Returns the end time. It is approximate, because the clocks of different nodes may disagree.
+     */
     public Instant until() {
         return at.plus(duration);
     }
 
     /**
-     * What is left at {@code now}, when everybody who counted it is gone: never less than nothing
-     * and never more than the whole, whatever the two clocks say. A clock that jumped makes it end
-     * too early or start afresh; it never makes it last for ever, and nothing but the time of a
-     * move depends on it.
+     * Returns the remaining time by the wall clock, for use when the original timer has been lost.
+     * The result is clamped between zero and the full duration, so a clock jump can shorten or
+     * restart the period but never make it endless. Only the timing of failovers depends on this
+     * value.
      */
     public Duration remaining(Instant now) {
         var remaining = Duration.between(now, until());
@@ -29,7 +30,6 @@ public record DisarmPeriod(Instant at, @WireName("length") Duration duration, @W
         return remaining.compareTo(duration) > 0 ? duration : remaining;
     }
 
-    /** Until when, by whom and why, and how it ends earlier. */
     public String describe() {
         return "automatic failover is disarmed until %s by %s: %s (run belay arm to re-arm it now)"
                 .formatted(until(), requestedBy, reason);

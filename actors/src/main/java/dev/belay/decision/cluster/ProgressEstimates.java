@@ -7,10 +7,10 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * What servers expect of VMs that are on their way, as they say when people ask.
- *
- * @param queuePositions of those that wait to be started: which place each has in its server's queue, from 1
- * @param remainingSyncTimes of those that are being copied: how long that will still take, at the pace so far
+ * Estimates for VMs that are waiting to start or are syncing. They are collected from the servers
+ * on demand.
+ * @param queuePositions each waiting VM's position in its server's start queue, starting at 1
+ * @param remainingSyncTimes the time left for each syncing VM, based on the transfer rate so far
  */
 public record ProgressEstimates(@WireName("turns") Map<VmName, Integer> queuePositions, @WireName("copies") Map<VmName, Duration> remainingSyncTimes) {
     public static final ProgressEstimates NONE = new ProgressEstimates(Map.of(), Map.of());
@@ -20,7 +20,6 @@ public record ProgressEstimates(@WireName("turns") Map<VmName, Integer> queuePos
         remainingSyncTimes = Map.copyOf(remainingSyncTimes);
     }
 
-    /** With what another server says. */
     public ProgressEstimates merge(ProgressEstimates other) {
         var mergedPositions = new HashMap<>(queuePositions);
         mergedPositions.putAll(other.queuePositions);
@@ -30,9 +29,9 @@ public record ProgressEstimates(@WireName("turns") Map<VmName, Integer> queuePos
     }
 
     /**
-     * How long its copy will take, as a sentence that follows others; empty when that is not known.
-     *
-     * @param milestone what then
+     * Returns the remaining sync time as a sentence with a leading space, or an empty string if it
+     * is unknown.
+     * @param milestone completes the sentence "About 5 minutes until ..."
      */
     public String describeRemaining(VmName vm, String milestone) {
         var remaining = remainingSyncTimes.get(vm);

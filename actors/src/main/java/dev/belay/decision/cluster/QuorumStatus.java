@@ -7,13 +7,11 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Who votes about all that the cluster decides. Without a majority no lease is renewed, and all VMs
- * stand still.
- *
- * @param unresponsive voters that do not answer now
+ * The cluster's voting nodes, and which of them are not responding. Without a majority, servers
+ * cannot renew their permission to run VMs, and all VMs pause.
  */
 public record QuorumStatus(List<ServerName> voters, List<ServerName> unresponsive) {
-    /** Nobody looked. */
+    /** Used when the voters were not queried. */
     public static final QuorumStatus UNKNOWN = new QuorumStatus(List.of(), List.of());
 
     public QuorumStatus {
@@ -21,17 +19,15 @@ public record QuorumStatus(List<ServerName> voters, List<ServerName> unresponsiv
         unresponsive = List.copyOf(unresponsive);
     }
 
-    /** Whether enough of them answer to decide anything. */
     public boolean hasQuorum() {
         return voters.isEmpty() || 2 * (voters.size() - unresponsive.size()) > voters.size();
     }
 
-    /** How many more may fail before all VMs stand still. */
+    /** Returns how many more voters can fail without losing quorum. */
     public int tolerableFailures() {
         return Math.max(0, voters.size() - unresponsive.size() - voters.size() / 2 - 1);
     }
 
-    /** Gives the votes as if this node answered, or did not. */
     public QuorumStatus withResponding(ServerName node, boolean isResponding) {
         var others = unresponsive.stream().filter(name -> !name.equals(node));
         return new QuorumStatus(
@@ -41,14 +37,16 @@ public record QuorumStatus(List<ServerName> voters, List<ServerName> unresponsiv
                         : Stream.concat(others, Stream.of(node)).toList());
     }
 
-    /** Whether a majority is left without this node. */
+    /**
+     * Returns false if losing the given node would leave no majority. A node that does not vote or
+     * is already unresponsive can always be lost.
+     */
     public boolean canLose(ServerName node) {
         return !voters.contains(node)
                 || unresponsive.contains(node)
                 || 2 * (voters.size() - unresponsive.size() - 1) > voters.size();
     }
 
-    /** What comes of it if this node fails, too; a sentence. Empty: nothing. */
     public Optional<String> quorumLossWarning(ServerName node) {
         return canLose(node)
                 ? Optional.empty()

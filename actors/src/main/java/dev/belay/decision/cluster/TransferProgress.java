@@ -4,11 +4,10 @@ import dev.belay.model.ByteCount;
 import java.util.Optional;
 
 /**
- * The progress of a copy that a VM waits for. Each step, such as hashing a disk or copying the
- * memory, counts from zero.
- *
- * @param totalBytes 0 while it is not known
- * @param waitingFor the jobs behind which the copy is queued
+ * The progress of a VM's data transfer. The byte count restarts at zero for each step, such as
+ * hashing a disk or copying the memory.
+ * @param totalBytes 0 while the size is unknown
+ * @param waitingFor the jobs that are ahead of the transfer in the queue
  */
 public record TransferProgress(long bytes, long totalBytes, Optional<String> waitingFor) {
     public static TransferProgress of(long bytes, long totalBytes) {
@@ -19,7 +18,7 @@ public record TransferProgress(long bytes, long totalBytes, Optional<String> wai
         return new TransferProgress(0, 0, Optional.of(waitingFor));
     }
 
-    /** Returns a sentence to append to another, or nothing while the size is unknown. */
+    /** Returns a sentence with a leading space, or an empty string while the size is unknown. */
     public String messageSuffix() {
         if (waitingFor.isPresent()) {
             return " Queued behind %s.".formatted(waitingFor.get());

@@ -1,4 +1,6 @@
-/** Pure logic for cluster-wide state, and the coordinator's view of the servers. */
+/**
+ * Pure logic for cluster-wide state, and the view of the servers on which VM decisions are based.
+ */
 @NullMarked
 package dev.belay.decision.cluster;
 

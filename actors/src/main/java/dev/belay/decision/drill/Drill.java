@@ -25,24 +25,24 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A server is cut off from all other nodes on purpose, for a while. What becomes of its VMs is
- * decided as ever, and stands here beside the forecast.
- *
- * @param startedAt wall time, for people
- * @param wasIsolationDetected whether the others have noticed that it is away
- * @param vmResults of the VMs that the forecast names
+ * A failover drill, in which one server is deliberately isolated from all other nodes for a while.
+ * Its VMs fail over through the normal logic, and this record compares the results with the
+ * forecast.
+ * @param startedAt wall-clock time, for display only
+ * @param wasIsolationDetected whether the other nodes have detected the server's absence
+ * @param vmResults one entry for each VM in the forecast
  */
 public record Drill(
         ServerName server, Instant startedAt, Stage stage, boolean wasIsolationDetected, List<VmResult> vmResults) {
-    /** How far a drill is. */
+    /** The progress of a drill. The constant names are part of the API. */
     public enum Stage {
-        /** The server is cut off, unless it could not be. */
+        /** The server is cut off from the other nodes (or the attempt to cut it off has failed). */
         CUT,
-        /** The server hears the others again, and joins them. */
+        /** The isolation has been lifted, and the server is rejoining. */
         RETURNING,
-        /** The drill is over, and the server is there again. */
+        /** The drill has ended, and the server has rejoined. */
         BACK,
-        /** The drill is over, and somebody has to look after the server. */
+        /** The drill has ended, but the server has not rejoined and needs an operator. */
         AWAY;
 
         public boolean isOver() {
@@ -51,12 +51,11 @@ public record Drill(
     }
 
     /**
-     * One VM in it.
-     *
-     * @param initialRunRight under which right it ran when the drill began
-     * @param initialSecondary that of its second copy
-     * @param initialFailoverCount how many it had been through
-     * @param measurement what became of it; empty: nothing yet, or nobody wants it to run any more
+     * The predicted and actual outcome for one VM.
+     * @param initialRunRight identifies the process that ran the VM when the drill started
+     * @param initialSecondary identifies the VM's secondary or disk mirror when the drill started
+     * @param measurement empty until the outcome is known, or if the VM is no longer supposed to
+     * run
      */
     public record VmResult(
             VmForecast forecast,
@@ -81,7 +80,7 @@ public record Drill(
             return measurement.filter(actual -> actual.outcome() != forecast.outcome()).isPresent();
         }
 
-        /** Whether the VM goes on without the server, as far as it has to. */
+        /** Returns whether the VM is running and no longer depends on the isolated server. */
         private boolean runsWithout(Present vm, ServerName isolatedServer) {
             boolean isRunning =
                     switch (vm) {
@@ -118,7 +117,10 @@ public record Drill(
                             .map(Duration::toMillis));
         }
 
-        /** A VM that has booted has a right that nobody had before. */
+        /**
+         * Classifies the outcome. A {@link RunRight} that did not exist before the drill means that
+         * the VM was restarted.
+         */
         private Outcome outcome(RunRight currentRunRight) {
             return initialRunRight.filter(currentRunRight::equals).isPresent()
                     ? Outcome.RUNS_ON
@@ -127,11 +129,10 @@ public record Drill(
     }
 
     /**
-     * What became of a VM.
-     *
-     * @param server the one that runs it; empty: none
-     * @param recoveryMs from the first sign of the failure to the VM running again; empty: its guest
-     *     noticed nothing that was reported
+     * The observed outcome for a VM.
+     * @param server the server that runs the VM, or empty if it is down
+     * @param recoveryMs the time from the first sign of failure until the VM ran again, or empty if
+     * no interruption was reported
      */
     public record Measurement(Outcome outcome, Optional<ServerName> server, @WireName("afterMs") Optional<Long> recoveryMs) {}
 
@@ -139,7 +140,7 @@ public record Drill(
         vmResults = List.copyOf(vmResults);
     }
 
-    /** Why a server cannot be cut off now; a sentence. Empty: nothing would stay down. */
+    /** Returns the reason why the server cannot be isolated now, or empty if a drill is safe. */
     public static Optional<String> refusalReason(
             ObservedNode node, ObservedCluster cluster, Forecast forecast) {
         if (!cluster.isCurrent()) {
@@ -150,7 +151,8 @@ public record Drill(
                     "A drill requires a server that is up. %s".formatted(node.explanation()));
         }
         if (cluster.view().disarmPeriod().isPresent()) {
-            // VMs would lose their second copies, and get no new ones.
+            // VMs would lose their second copies, which are not replaced while failover is
+            // disarmed.
             return Optional.of(
                     "Cannot run a drill while %s"
                             .formatted(cluster.view().disarmPeriod().get().describe()));
@@ -180,11 +182,7 @@ public record Drill(
                                                         prediction.explanation())));
     }
 
-    /**
-     * The drill as it begins.
-     *
-     * @param vms all that there are
-     */
+    /** Returns the initial state of a drill, given all VMs of the cluster. */
     public static Drill start(Forecast forecast, Collection<Present> vms, Instant at) {
         return new Drill(
                 forecast.server(),
@@ -202,10 +200,9 @@ public record Drill(
     }
 
     /**
-     * The same drill after one more look at the cluster.
-     *
-     * @param isReconnected whether the server hears the others again
-     * @param isTimedOut whether nobody waits for it any longer
+     * Returns this drill, updated from a new observation of the cluster.
+     * @param isReconnected whether the isolation has been lifted
+     * @param isTimedOut whether the caller has stopped waiting for the server to rejoin
      */
     public Drill update(ObservedCluster cluster, boolean isReconnected, boolean isTimedOut) {
         if (!cluster.isCurrent() && !isTimedOut) {
@@ -238,9 +235,7 @@ public record Drill(
                 && fenced.proof().kind() == FencingProof.Kind.AGENT;
     }
 
-    /**
-     * @param isFinalCheck whether what holds now is what became of the VM
-     */
+    /** Records a VM's outcome once the VM has recovered, or at the final check in any case. */
     private VmResult update(VmResult vmResult, ObservedCluster cluster, boolean isFinalCheck) {
         return find(vmResult.forecast().vm(), cluster.vms())
                 .filter(vm -> vmResult.measurement().isEmpty() && vm.vm().shouldRun())
@@ -249,17 +244,19 @@ public record Drill(
                 .orElse(vmResult);
     }
 
-    /** Whether all went as the forecast said, and the server is back. */
+    /**
+     * Returns whether the VMs behaved as forecast and the server has rejoined or may still rejoin.
+     */
     public boolean isAsForecast() {
         return stage != Stage.AWAY && vmsMatchedForecast();
     }
 
-    /** Whether all went as the forecast said for the VMs, wherever the server is now. */
+    /** Returns whether the VMs behaved as forecast, regardless of whether the server rejoined. */
     public boolean vmsMatchedForecast() {
         return wasIsolationDetected && vmResults.stream().noneMatch(VmResult::deviatesFromForecast);
     }
 
-    /** How far it is, or how it went; without a full stop. */
+    /** Describes the progress or result, without a trailing period. */
     public String summary() {
         return switch (stage) {
             case CUT ->
@@ -295,7 +292,7 @@ public record Drill(
                 : "The drill did not go as predicted for " + Phrases.list(deviatingVms);
     }
 
-    /** The same for somebody who sees some VMs only. */
+    /** Returns a copy without the VMs that the user is not allowed to see. */
     public Drill restrictedTo(Predicate<VmName> isVisible) {
         return new Drill(
                 server,

@@ -8,16 +8,16 @@ import dev.belay.model.ServerName;
 import java.time.Instant;
 import java.util.Optional;
 
-/** Decides whether a node may start a drill. */
+/** Decides whether a node may start a failover drill, which temporarily isolates one server. */
 public final class DrillPreconditions {
     private DrillPreconditions() {}
 
     /**
-     * Returns why the server cannot be cut off now; empty: it can.
-     *
+     * Returns the reason why the server cannot be isolated now, or empty if it can.
      * @param self the node that would monitor the drill
-     * @param versionError why the cluster version does not allow drills
-     * @param needsPowerOffConsent whether a fence agent may power the server off, and nobody has agreed
+     * @param versionError present if the cluster version does not support drills
+     * @param needsPowerOffConsent true if a fence agent could power off the server but the operator
+     * has not allowed that
      */
     public static Optional<String> refusalReason(
             ServerName server,

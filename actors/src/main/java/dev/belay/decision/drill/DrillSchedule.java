@@ -8,17 +8,15 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.Optional;
 
-/** Decides when which node begins one of the monthly drills. */
+/** Decides when a monthly failover drill starts, and which node starts it. */
 public final class DrillSchedule {
     private DrillSchedule() {}
 
     /**
-     * The server that this node shall cut off now; empty: none. While a node is away, sick, empty
-     * for maintenance or about to be updated, or has a wrong clock, or while the cluster is
-     * disarmed, there is no drill.
-     *
-     * @param isUpdating whether nodes have different versions
-     * @param self the node that asks
+     * Returns the server that this node should isolate now, if any. No drill starts during a
+     * software update or while automatic failover is disabled. All nodes must also be online,
+     * healthy and out of maintenance, and their clocks must be correct.
+     * @param isUpdating whether the nodes run different versions
      */
     public static Optional<ServerName> serverToIsolate(
             DrillPlan plan,
@@ -48,7 +46,7 @@ public final class DrillSchedule {
                                         && node.unhealthyComponents().isEmpty());
     }
 
-    /** The server itself hears nobody during its drill, so another node has to watch. */
+    /** The isolated server cannot observe the cluster, so another node must monitor its drill. */
     private static Optional<ServerName> monitoringNode(ObservedCluster cluster, ServerName server) {
         return cluster.nodes().stream()
                 .map(ObservedNode::name)

@@ -1,4 +1,4 @@
-/** Rules for failover drills: when one may start, and how it went. */
+/** Rules for starting failover drills and evaluating their results. */
 @NullMarked
 package dev.belay.decision.drill;
 

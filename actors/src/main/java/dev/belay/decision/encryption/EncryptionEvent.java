@@ -6,24 +6,18 @@ import dev.belay.model.JournalEvent;
 import dev.belay.model.ServerName;
 import java.time.Instant;
 
-/** What happened to the encryption of what nodes say to each other, as stored for ever. */
+/** A change to the encryption of traffic between nodes. These events are stored permanently. */
 public sealed interface EncryptionEvent extends JournalEvent {
-    /**
-     * Somebody has chosen how nodes speak.
-     *
-     * @param enabled whether nodes shall speak encrypted from now on
-     */
     @WireName("EncryptionChosen") record EncryptionConfigured(Instant at, @WireName("on") boolean enabled) implements EncryptionEvent {}
 
-    /** A node has another key than before, or speaks otherwise. */
+    /** A node published a new key or encryption status. */
     @WireName("NodeKeyTold") record NodeKeyPublished(Instant at, NodeKey key) implements EncryptionEvent {}
 
-    /** Somebody wants a node to have another key. */
     @WireName("KeyRenewalAsked") record KeyRenewalRequested(Instant at, ServerName node) implements EncryptionEvent {}
 
-    /** A node's key is lost. */
+    /** A node's public key was removed because the node lost its private key. */
     record NodeKeyForgotten(Instant at, ServerName node) implements EncryptionEvent {}
 
-    /** All nodes speak encrypted, so from now on nobody is heard who does not. */
+    /** All nodes encrypt their traffic, so plaintext is rejected from now on. */
     @WireName("PortsClosed") record PlaintextPortsClosed(Instant at) implements EncryptionEvent {}
 }

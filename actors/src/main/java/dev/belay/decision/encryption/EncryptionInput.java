@@ -5,39 +5,38 @@ import dev.belay.decision.encryption.EncryptionState.NodeKey;
 import dev.belay.model.ServerName;
 import java.util.List;
 
-/** What is said about the encryption of what nodes say to each other. */
+/** A request that changes the encryption of traffic between nodes. */
 public sealed interface EncryptionInput {
-    /** An operator wants it, or no longer. */
     @WireName("Choose") record SetEnabled(@WireName("on") boolean enabled) implements EncryptionInput {}
 
     /**
-     * An operator wants it no longer, as a node that is off has lost its key: the others speak
-     * readably to that node from now on.
+     * Disables encryption and removes the public key of an offline node that has lost its private
+     * key. The other nodes then send plaintext to that node.
      */
     record ForgetKey(ServerName node) implements EncryptionInput {}
 
-    /** An operator wants a node to have another key, as somebody may have read the old one. */
+    /** Makes a node replace its key, for example because the key may be compromised. */
     record RenewKey(ServerName node) implements EncryptionInput {}
 
-    /** The first node of a new cluster wants it, unless somebody has chosen already. */
+    /**
+     * Enables encryption unless it was already configured. Sent by the first node of a new cluster.
+     */
     @WireName("Begin") record EnableByDefault() implements EncryptionInput {}
 
-    /** A node tells of itself. */
+    /** Publishes a node's own key and encryption status. */
     @WireName("Tell") record PublishKey(NodeKey key) implements EncryptionInput {}
 
     /**
-     * A machine that joins tells its key. That crosses the network readably, so a node is admitted
-     * with one key only: whoever overheard it could say the same with another one.
-     *
-     * @param address on the cluster's network
-     * @param key its public half
+     * Registers the key of a joining node. The join request travels in plaintext, so only the first
+     * key is accepted. Otherwise an eavesdropper could replay the request with a different key.
+     * @param address the node's address on the cluster network
+     * @param key the public key
      */
     record Admit(ServerName node, String address, String key) implements EncryptionInput {}
 
     /**
-     * Whoever leads the journal sees that all nodes speak encrypted.
-     *
-     * @param nodes all of the cluster
+     * Closes the plaintext ports. The Raft leader sends this once all nodes encrypt their traffic.
+     * @param nodes all nodes of the cluster
      */
     @WireName("Close") record ClosePlaintextPorts(List<ServerName> nodes) implements EncryptionInput {
         public ClosePlaintextPorts {

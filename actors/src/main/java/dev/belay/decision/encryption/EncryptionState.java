@@ -8,13 +8,12 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Whether nodes speak encrypted to each other, and by whose keys.
- *
- * @param version how many events made it: of two the one with more is newer
- * @param enabled whether they shall
- * @param plaintextClosed whether all do, so that nobody need be heard who does not
- * @param keys those of nodes that were removed, too: who needs them asks for its own neighbours'
- * @param pendingRenewals the nodes that shall make themselves another key, and have not begun
+ * The state of the encryption between nodes, including each node's public key.
+ * @param version the number of events applied, so a higher value identifies the newer copy
+ * @param plaintextClosed whether nodes may close their plaintext ports, because all nodes encrypt
+ * their traffic
+ * @param keys may include removed nodes, so look up keys by the names of the current nodes
+ * @param pendingRenewals the nodes that were asked for a new key and have not generated it yet
  */
 public record EncryptionState(
         @WireName("changes") long version,
@@ -30,13 +29,12 @@ public record EncryptionState(
     }
 
     /**
-     * What a node tells of itself.
-     *
-     * @param address on the cluster's network
-     * @param key its public half
-     * @param sendsEncrypted whether it says all that it says to other nodes encrypted
-     * @param plaintextClosed whether it hears nobody who does not
-     * @param nextKey the one that it will have as soon as the others know it
+     * The key and encryption status that a node has published.
+     * @param address the node's address on the cluster network
+     * @param key the public key
+     * @param sendsEncrypted whether the node encrypts all traffic to other nodes
+     * @param plaintextClosed whether the node rejects plaintext traffic
+     * @param nextKey the key that the node will switch to once the other nodes have it
      */
     public record NodeKey(
             ServerName node,
@@ -45,7 +43,6 @@ public record EncryptionState(
             @WireName("speaks") boolean sendsEncrypted,
             @WireName("closed") boolean plaintextClosed,
             @WireName("next") Optional<String> nextKey) {
-        /** A node that keeps its key. */
         public NodeKey(
                 ServerName node, String address, String key, boolean sendsEncrypted, boolean plaintextClosed) {
             this(node, address, key, sendsEncrypted, plaintextClosed, Optional.empty());
@@ -60,7 +57,6 @@ public record EncryptionState(
         return keys.stream().filter(key -> key.node().equals(node)).findFirst();
     }
 
-    /** Whether each of these nodes speaks encrypted. */
     public boolean areAllSendingEncrypted(Collection<ServerName> nodes) {
         return nodes.stream().allMatch(node -> keyOf(node).filter(NodeKey::sendsEncrypted).isPresent());
     }

@@ -19,9 +19,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * How a cluster comes to speak encrypted, and back, node by node. Nobody is told to do what others
- * would not hear: ports close once all speak so, and nobody speaks readably before all ports are
- * open again.
+ * The pure state machine that turns cluster encryption on and off, node by node. No node ever sends
+ * traffic that another would reject: plaintext ports close only after all nodes encrypt, and nodes
+ * return to plaintext only after all ports have reopened.
  */
 public final class EncryptionStateMachine {
     private static final Pattern KEY_PATTERN = Pattern.compile("[A-Za-z0-9+/]{43}=");
@@ -67,7 +67,7 @@ public final class EncryptionStateMachine {
                                     Reason.CONFLICT,
                                     "%1$s has already joined with a different key. If that was this machine, remove it with 'belay server remove %1$s' and join again under a new name"
                                             .formatted(node));
-            // It starts as all others are by then.
+            // A joining node starts in the mode that the cluster has already reached.
             case EncryptionInput.Admit(var node, var address, var key) ->
                     publishKey(
                             state,
@@ -80,7 +80,10 @@ public final class EncryptionStateMachine {
         };
     }
 
-    /** Two nodes with one key would take each other's place. */
+    /**
+     * Rejects invalid and duplicate keys. A key identifies its node, so two nodes with the same key
+     * would displace each other.
+     */
     private static Decision<EncryptionEvent, Void> publishKey(EncryptionState state, Instant at, NodeKey key) {
         if (!key.allKeys().allMatch(publicKey -> KEY_PATTERN.matcher(publicKey).matches())) {
             return new Rejected<>(Reason.CONFLICT, "%s sent an invalid key".formatted(key.node()));
@@ -107,7 +110,7 @@ public final class EncryptionStateMachine {
         return new Accepted<>(List.of(event), List.of());
     }
 
-    /** Exhaustive over events and free of rules. */
+    /** Applies an event unconditionally. All validation belongs in {@link #decide}. */
     public static EncryptionState apply(EncryptionState state, EncryptionEvent event) {
         long version = state.version() + 1;
         return switch (event) {

@@ -1,4 +1,4 @@
-/** Rules for encrypting cluster traffic, and the stored node keys. */
+/** Rules for encrypting cluster traffic. Also contains the stored public keys of the nodes. */
 @NullMarked
 package dev.belay.decision.encryption;
 

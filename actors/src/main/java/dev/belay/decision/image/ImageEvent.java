@@ -4,11 +4,14 @@ import dev.belay.model.ClusterImage;
 import dev.belay.model.JournalEvent;
 import java.time.Instant;
 
-/** What happened to the images of the cluster, as stored for ever. */
+/** A change to the cluster's list of images. These events are stored permanently. */
 public sealed interface ImageEvent extends JournalEvent {
-    /** A server has it whole. The others get it from there. */
+    /**
+     * The image was registered. One server has a complete copy, and the other servers fetch the
+     * image from there.
+     */
     record ImageAdded(Instant at, ClusterImage image) implements ImageEvent {}
 
-    /** No server needs it any more. */
+    /** The image was unregistered, so servers may delete their copies. */
     record ImageRemoved(Instant at, String name) implements ImageEvent {}
 }

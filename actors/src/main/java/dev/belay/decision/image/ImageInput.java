@@ -2,11 +2,11 @@ package dev.belay.decision.image;
 
 import dev.belay.model.ClusterImage;
 
-/** What people want of the images of the cluster. */
+/** A request to change the cluster's list of images. */
 public sealed interface ImageInput {
-    /** A server has made it, and keeps it whole. */
+    /** Registers an image. One server must already have a complete copy. */
     record AddImage(ClusterImage image) implements ImageInput {}
 
-    /** No VM needs it, as far as the node knows that was asked. */
+    /** Removes an image. The sender must first check that no VM uses the image. */
     record RemoveImage(String name) implements ImageInput {}
 }

@@ -12,9 +12,14 @@ import java.time.Instant;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** A name means the same bytes for as long as there is an image of that name. */
+/**
+ * The pure state machine for the cluster's list of images. The content behind an image name never
+ * changes while the image exists.
+ */
 public final class ImageStateMachine {
-    /** Each server has room for all of them, and looks at all of them each second. */
+    /**
+     * The number is limited because every server stores all images and checks them once per second.
+     */
     public static final int MAX_IMAGES = 100;
 
     private ImageStateMachine() {}
@@ -52,7 +57,7 @@ public final class ImageStateMachine {
         return new Accepted<>(List.of(event), List.of());
     }
 
-    /** Exhaustive over events and free of rules. */
+    /** Applies an event unconditionally. All validation belongs in {@link #decide}. */
     public static Images apply(Images images, ImageEvent event) {
         long version = images.version() + 1;
         return switch (event) {

@@ -7,7 +7,7 @@ import dev.belay.model.VmSpec;
 import java.util.Collection;
 import java.util.List;
 
-/** An image cannot be removed while a VM's specification names it. */
+/** Finds the VMs that refer to an image and thereby prevent its removal. */
 public final class ImageUsers {
     private ImageUsers() {}
 

@@ -6,9 +6,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The images of the cluster, which each of its servers gets.
- *
- * @param version how many events made it: of two the one with more is newer
+ * The cluster's disk images and ISOs, which are copied to every server.
+ * @param version the number of events applied, so a higher value identifies the newer list
  */
 public record Images(@WireName("changes") long version, List<ClusterImage> all) {
     public static final Images EMPTY = new Images(0, List.of());

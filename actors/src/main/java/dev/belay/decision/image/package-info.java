@@ -1,4 +1,4 @@
-/** Rules for cluster images. */
+/** Rules for the disk images and ISOs that are copied to all servers. */
 @NullMarked
 package dev.belay.decision.image;
 

@@ -7,15 +7,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The nodes of a cluster that was founded with {@code belay init}, and which of them shall vote.
- * Clusters whose nodes all have the list in their configuration have none here.
- *
- * @param version how many events made it: of two lists the one with more is newer
+ * The cluster's nodes, and which of them should be Raft voters. Only clusters that were created
+ * with {@code belay init} use this list. It is empty if the nodes are configured statically.
+ * @param version the number of events applied, so a higher value identifies the newer copy
  * @param nodes in the order in which they joined
- * @param raftIdsIssued how many votes were ever given: the next one gets a number that nobody had
- * @param maxVoters how many nodes vote where there are enough, 3 or 5
- * @param formerNames names of nodes that were removed. They are not given again: whoever has such a name
- *     would be believed about what the old node ran
+ * @param raftIdsIssued how many Raft IDs have ever been issued; used to make new IDs unique
+ * @param maxVoters 3 or 5: the number of voters once there are enough nodes
+ * @param formerNames the names of removed nodes. They are never reused, because a new node's
+ * reports would be trusted as statements about the old node's VMs.
  */
 public record MemberList(
         @WireName("changes") long version,
@@ -35,9 +34,9 @@ public record MemberList(
 
     /**
      * One node.
-     *
-     * @param address on the cluster's network
-     * @param raftId its Raft id, which no other node ever had; empty: it shall not vote
+     * @param witness whether the node runs no VMs
+     * @param address the node's address on the cluster network
+     * @param raftId a Raft ID that no other node has ever had, or empty if the node should not vote
      */
     public record Member(ServerName name, boolean witness, String address, @WireName("vote") String raftId) {
         public boolean hasVote() {
@@ -51,9 +50,9 @@ public record MemberList(
 
     /**
      * A token that lets one node join.
-     *
-     * @param hash of the token, which itself is stored nowhere
-     * @param usedBy the node that joined with it: it gets the same answer when it asks again
+     * @param hash the token's hash. The token itself is not stored.
+     * @param usedBy the node that joined with the token. That node gets the same reply if it
+     * retries.
      */
     public record Invitation(String hash, @WireName("end") Instant expiresAt, Optional<ServerName> usedBy) {}
 

@@ -8,22 +8,16 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
-/** What happened to the list of a cluster's nodes, as stored for ever. */
+/**
+ * A change to the {@link MemberList}. These events are stored permanently. Where an event has a
+ * {@code nodes} list, that is the complete membership after the change.
+ */
 public sealed interface MembershipEvent extends JournalEvent {
     record ClusterFounded(Instant at, Member founder) implements MembershipEvent {}
 
-    /**
-     * @param tokenHash of the token
-     */
     @WireName("TokenMade") record JoinTokenCreated(Instant at, @WireName("hash") String tokenHash, @WireName("end") Instant expiresAt) implements MembershipEvent {}
 
-    /**
-     * A node joined, and its token is used up.
-     *
-     * @param replacedNode the node whose place it took
-     * @param nodes all of them from now on
-     * @param raftIdsIssued how many votes were ever given
-     */
+    /** A node joined and used up its join token. */
     record NodeAdded(
             Instant at,
             ServerName name,
@@ -33,20 +27,10 @@ public sealed interface MembershipEvent extends JournalEvent {
             @WireName("votes") long raftIdsIssued)
             implements MembershipEvent {}
 
-    /**
-     * An operator wants as many nodes to vote, where there are enough.
-     *
-     * @param maxVoters 3 or 5
-     * @param nodes all of them, with the votes that they shall have from now on
-     * @param raftIdsIssued how many votes were ever given
-     */
+    /** An operator set the maximum number of voters to 3 or 5. */
     @WireName("VotersChosen") record MaxVotersSet(Instant at, @WireName("most") int maxVoters, List<Member> nodes, @WireName("votes") long raftIdsIssued)
             implements MembershipEvent {}
 
-    /**
-     * @param nodes those that are left
-     * @param raftIdsIssued how many votes were ever given
-     */
     record NodeRemoved(Instant at, ServerName name, List<Member> nodes, @WireName("votes") long raftIdsIssued)
             implements MembershipEvent {}
 }

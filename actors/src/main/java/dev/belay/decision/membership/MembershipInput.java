@@ -5,19 +5,20 @@ import dev.belay.decision.membership.MemberList.Member;
 import dev.belay.model.ServerName;
 import java.util.Optional;
 
-/** What the list of a cluster's nodes is told. */
+/** A request to change the cluster's {@link MemberList}. */
 public sealed interface MembershipInput {
-    /** From the first node, again and again until it is in the list. */
+    /**
+     * Creates the member list. The first node repeats this request until that node appears in the
+     * list.
+     */
     @WireName("Establish") record CreateCluster(Member founder) implements MembershipInput {}
 
-    /** An operator wants another node to join, with the token of this hash. */
+    /** Registers a token with which one node can join. */
     record Invite(@WireName("hash") String tokenHash) implements MembershipInput {}
 
     /**
-     * A node wants to join.
-     *
-     * @param tokenHash of the token that it has
-     * @param removalBlocker why the node whose place it takes cannot go yet; empty: it can, or there is none
+     * Adds a node, optionally replacing another.
+     * @param removalBlocker the reason why the replaced node cannot be removed yet, if any
      */
     @WireName("Enter") record Join(
             @WireName("hash") String tokenHash,
@@ -28,17 +29,12 @@ public sealed interface MembershipInput {
             @WireName("busy") Optional<String> removalBlocker)
             implements MembershipInput {}
 
-    /**
-     * An operator wants as many nodes to vote.
-     *
-     * @param maxVoters 3 or 5
-     */
+    /** Sets the maximum number of voters to 3 or 5. */
     @WireName("Choose") record SetMaxVoters(@WireName("most") int maxVoters) implements MembershipInput {}
 
     /**
-     * An operator wants a node to go.
-     *
-     * @param removalBlocker why it cannot go yet; empty: it can
+     * Removes a node.
+     * @param removalBlocker the reason why the node cannot be removed yet, if any
      */
     record Remove(ServerName name, @WireName("busy") Optional<String> removalBlocker) implements MembershipInput {}
 }

@@ -20,20 +20,21 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Who is in the cluster, as plain values. One event uses up a token and adds its node. */
+/**
+ * The pure state machine for cluster membership. A single event both consumes a join token and adds
+ * the node.
+ */
 public final class MembershipStateMachine {
-    /** How long a token lets somebody join. */
     public static final Duration TOKEN_LIFETIME = Duration.ofHours(1);
 
-    /** Each is heard by all others. */
+    /** Limited because every node communicates with every other node. */
     public static final int MAX_NODES = 100;
 
-    /** Old tokens are told from foreign ones for so long. */
+    /** Expired tokens are kept so that error messages can distinguish them from unknown tokens. */
     private static final Duration EXPIRED_TOKEN_RETENTION = Duration.ofDays(1);
 
     private static final int MAX_UNUSED_TOKENS = 100;
 
-    /** What whoever wants to change the list is told where there is none in the journal. */
     public static final String STATIC_MEMBERSHIP_MESSAGE =
             "This cluster uses a static node list. Edit cluster.nodes in belay.conf on every node, as described in cluster.md";
 
@@ -87,7 +88,8 @@ public final class MembershipStateMachine {
                 members.invitations().stream()
                         .filter(invitation -> invitation.hash().equals(join.tokenHash()))
                         .findFirst();
-        // An answer may get lost. Whoever asks again much later has lost its data instead.
+        // Accept a retry, because the reply may have been lost. A repeated request after the token
+        // has expired is not a retry: it comes from a node that has lost its data.
         if (token.isPresent()
                 && token.get().usedBy().equals(Optional.of(join.name()))
                 && token.get().expiresAt().isAfter(at)) {
@@ -105,7 +107,6 @@ public final class MembershipStateMachine {
         return new Rejected<>(Reason.CONFLICT, message);
     }
 
-    /** Why a node may not join, and what to do; empty: it may. */
     private static Optional<String> refusalReason(
             MemberList members, Instant at, MembershipInput.Join join, Optional<Invitation> token) {
         var newTokenHint = "Create a new one by running 'belay server add' on a cluster node";
@@ -178,7 +179,7 @@ public final class MembershipStateMachine {
         return accepted(new NodeRemoved(at, name, assignment.nodes(), assignment.raftIdsIssued()));
     }
 
-    /** Exhaustive over events and free of rules. */
+    /** Applies an event unconditionally. All validation belongs in {@link #decide}. */
     public static MemberList apply(MemberList members, MembershipEvent event) {
         return switch (event) {
             case ClusterFounded(_, var founder) ->

@@ -8,10 +8,10 @@ import java.util.Collection;
 import java.util.Optional;
 
 /**
- * Decides whether a node can leave the cluster without losing quorum, data or a running VM.
- *
- * @param isOnlyVoter whether it has the only copy of the cluster log
- * @param mayRunVms whether a VM may run on it
+ * Decides whether removing a node would endanger the quorum, data or a running VM.
+ * @param isOnlyVoter whether the node is the only Raft voter, and thus has the only copy of the
+ * cluster log
+ * @param mayRunVms whether any VM may be running on the node
  */
 public record NodeRemovalCheck(
         ServerName name,
@@ -20,7 +20,9 @@ public record NodeRemovalCheck(
         QuorumStatus quorum,
         ServerState state,
         boolean mayRunVms) {
-    /** Returns why the node cannot leave yet, and what to do; empty: it can. */
+    /**
+     * Returns the reason why the node cannot leave yet, with a remedy, or empty if it can leave.
+     */
     public Optional<String> refusalReason(Collection<Present> vms) {
         if (isOnlyVoter) {
             return Optional.of(
@@ -28,7 +30,7 @@ public record NodeRemovalCheck(
                             .formatted(name));
         }
         if (!quorum.unresponsive().isEmpty() && isReachable && quorum.voters().contains(name)) {
-            // The remaining voters could be too few to take this node's vote away.
+            // The remaining voters might be too few to commit this voter's removal.
             return Optional.of(
                     "%s is needed for quorum while %s is unreachable. Bring the unreachable node back, or remove or replace it first"
                             .formatted(name, quorum.unresponsive().getFirst()));

@@ -7,25 +7,19 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * Who shall vote. One node does as long as there are fewer than three, as two cannot outvote each
- * other; then three do, or five of five and more if an operator wants that. One of them is a
- * witness if there is one. Who votes goes on voting if possible.
+ * Selects the Raft voters. A cluster of one or two nodes has a single voter, because two voters
+ * could not break a tie. A larger cluster has three, or five if the operator asks for it and there
+ * are enough nodes. If such a cluster has witnesses (nodes that run no VMs), the first witness is
+ * always a voter. Current voters are kept where possible.
  */
 final class VoterSelection {
-    /** How many vote unless an operator wants more. */
     static final int DEFAULT_VOTER_COUNT = 3;
 
-    /**
-     * @param nodes with the votes that they shall have
-     * @param raftIdsIssued how many were ever given
-     */
+    /** The members with their new Raft IDs, and the total number of IDs ever issued. */
     record Assignment(List<Member> nodes, long raftIdsIssued) {}
 
     private VoterSelection() {}
 
-    /**
-     * @param maxVoters how many vote where there are enough nodes
-     */
     static Assignment assign(List<Member> nodes, long previouslyIssued, int maxVoters) {
         int voterCount = nodes.size() < DEFAULT_VOTER_COUNT ? 1 : nodes.size() < maxVoters ? DEFAULT_VOTER_COUNT : maxVoters;
         var ranked = new ArrayList<>(nodes);

@@ -3,33 +3,31 @@ package dev.belay.decision.replica;
 import java.time.Duration;
 
 /**
- * How long it is from one checkpoint of a VM in lockstep to the next when nothing asks for one.
+ * Chooses the delay between the periodic checkpoints of a lockstep VM. A checkpoint pauses the
+ * guest while its state is copied from the primary to the secondary.
  *
- * <p>What only one of the two copies has said yet waits for the next checkpoint, and each
- * checkpoint pauses the guest. So the delay is as long as a VM's packets may wait, which is its
- * budget: a shorter one costs more, also where pauses are short. It is longer only where the guest
- * would be paused for more than half of the time.
+ * <p>If only one of the two has produced a packet, that packet is held until the next checkpoint.
+ * The VM's latency budget limits how long a packet may be held, so the delay normally equals the
+ * budget. A shorter delay would only add overhead. The delay exceeds the budget only if the guest
+ * would otherwise be paused more than half of the time.
  */
 public final class CheckpointDelayPolicy {
-    /** Fewer checkpoints say nothing. */
     public static final int MIN_SAMPLE_SIZE = 4;
 
     private static final int MIN_DELAY_TO_PAUSE_RATIO = 2;
 
-    /** A delay beyond the budget stays as it is while the wanted one differs by less. */
+    /** While the delay exceeds the budget, adjustments smaller than this fraction are skipped. */
     private static final double HYSTERESIS_RATIO = 0.2;
 
     private CheckpointDelayPolicy() {}
 
     /**
-     * Some checkpoints with the same delay.
-     *
-     * @param onDemand of them those that something asked for before their time
-     * @param typicalPause the typical one
+     * Statistics for checkpoints that were taken with the same delay.
+     * @param onDemand how many of them were triggered before the delay had elapsed
      */
     public record Sample(int checkpoints, int onDemand, Duration typicalPause) {}
 
-    /** What the delay may be. */
+    /** The allowed range of the delay. */
     public record Bounds(Duration shortest, Duration longest) {
         public Bounds {
             if (shortest.compareTo(longest) > 0 || !shortest.isPositive()) {
@@ -48,13 +46,9 @@ public final class CheckpointDelayPolicy {
         }
     }
 
-    /**
-     * The delay from here on.
-     *
-     * @param currentDelay the delay that the checkpoints were seen with
-     */
+    /** Returns the delay to use from now on, given a sample taken with the current delay. */
     public static Duration nextDelay(Duration currentDelay, Sample sample, Duration budget, Bounds bounds) {
-        // Checkpoints that are asked for do not wait for the delay, so it makes no difference.
+        // If most checkpoints are on demand, changing the delay has no effect.
         if (sample.checkpoints() < MIN_SAMPLE_SIZE || 2 * sample.onDemand() > sample.checkpoints()) {
             return currentDelay;
         }

@@ -3,17 +3,12 @@ package dev.belay.decision.replica;
 import java.time.Duration;
 
 /**
- * Whether the other server of a pair is still heard, as one of the two counts it, on its own clock
- * that never jumps. Silence proves nothing: it lets this one ask whether it may go on alone.
- *
- * @param lastHeartbeatAt when the other was heard last
- * @param lastCheckAt when this was looked at last
- * @param reported that it is silent
+ * Detects missing heartbeats between two servers that replicate a VM. Times are readings of the
+ * local monotonic clock. Silence does not prove that the peer has failed. It only lets this server
+ * ask for permission to continue alone.
+ * @param reported whether the current silence has already been reported
  */
 public record PeerSilenceDetector(Duration lastHeartbeatAt, Duration lastCheckAt, boolean reported) {
-    /**
-     * @param becameSilent the other has just fallen silent
-     */
     public record CheckResult(PeerSilenceDetector next, boolean becameSilent) {}
 
     public static PeerSilenceDetector startingAt(Duration now) {
@@ -25,8 +20,8 @@ public record PeerSilenceDetector(Duration lastHeartbeatAt, Duration lastCheckAt
     }
 
     /**
-     * Whoever did not look for long was away itself: what came meanwhile is still in its queue, so
-     * it counts afresh.
+     * Checks whether the peer has timed out. The timeout restarts after a long gap between checks,
+     * because this process was stalled and heartbeats may still be queued.
      */
     public CheckResult check(Duration now, Duration timeout) {
         if (now.minus(lastCheckAt).compareTo(timeout.dividedBy(2)) > 0) {

@@ -14,9 +14,10 @@ import dev.belay.model.RunRight;
 import java.util.Optional;
 
 /**
- * How a replica leaves its own disks for those that another server keeps for it, and then follows
- * them there. There is no way back: its own are outdated for good, and what was sent stands still
- * for ever.
+ * State transitions for a replica (a VM's process on one server) whose local disks have become
+ * outdated. The guest first borrows its mirror's disks, that is, uses them over the network. It
+ * then migrates to the mirror's server (the lender). Neither step can be undone: the local disks
+ * stay outdated, and a migrated guest never resumes here.
  */
 final class ReplicaBorrowing {
     private ReplicaBorrowing() {}
@@ -25,7 +26,8 @@ final class ReplicaBorrowing {
             ReplicaState state, Running running, RunRight mirror) {
         return switch (running.role()) {
             case Primary(var secondary) when secondary.equals(mirror) -> startBorrowing(state, running, mirror, 1);
-            // How far it is only the hypervisor knows: this process came up since.
+            // The node process has restarted, so the sync may have completed although the role is
+            // still Syncing.
             case Syncing(var secondary, var inProgress) when secondary.equals(mirror) && !inProgress ->
                     startBorrowing(state, running, mirror, 1);
             case Borrowing(var lender, var attempts, var inProgress)
@@ -36,7 +38,7 @@ final class ReplicaBorrowing {
             case MigratingToLender(var lender, var isSent) when lender.equals(mirror) ->
                     isSent
                             ? onGuestSent(state, running, lender)
-                            // It breaks that off, and says so.
+                            // Borrow makes the hypervisor abort the migration and report the abort.
                             : Transition.of(state, new ReplicaCommand.Borrow(running.runRight(), mirror));
             default -> Transition.of(state);
         };
@@ -49,7 +51,10 @@ final class ReplicaBorrowing {
                 new ReplicaCommand.Borrow(running.runRight(), mirror));
     }
 
-    /** What was wrong with its own disks does not matter any more. */
+    /**
+     * Completes the switch to the mirror's disks. This clears the recorded problem, because the
+     * local disks are no longer used.
+     */
     static Transition<ReplicaState, ReplicaCommand> onDisksBorrowed(ReplicaState state, Running running, RunRight mirror) {
         return isSwitchingToMirror(running, mirror)
                 ? Transition.of(
@@ -71,7 +76,7 @@ final class ReplicaBorrowing {
                 && inProgress;
     }
 
-    // ---- after them
+    // ---- Migration to the lender
 
     static Transition<ReplicaState, ReplicaCommand> migrateToLender(
             ReplicaState state, Running running, VmAction.StartSync command) {
@@ -81,7 +86,7 @@ final class ReplicaBorrowing {
                     Transition.of(
                             state.withPhase(running.with(new MigratingToLender(lender, false))),
                             new ReplicaCommand.Sync(running.runRight(), lender, command.address()));
-            // It could not leave its own disks yet, and has to first.
+            // The guest must finish switching to the mirror's disks before it can migrate.
             case Borrowing(var mirror, var attempts, _) when mirror.equals(lender) && attempts > 0 ->
                     borrow(state, running, lender);
             case MigratingToLender(var target, var isSent) when target.equals(lender) && isSent ->
@@ -96,7 +101,10 @@ final class ReplicaBorrowing {
                 new ReplicaCommand.NotifyEntity(new VmInput.GuestSent(running.runRight(), lender)));
     }
 
-    /** Its guest could not be sent. If it cannot even go on here, nothing is left to save. */
+    /**
+     * Returns to borrowing after a failed migration, or kills the replica if the guest cannot
+     * resume.
+     */
     static Transition<ReplicaState, ReplicaCommand> onMigrationFailed(
             ReplicaState state, Running running, ReplicaInput.SyncFailed failure) {
         return failure.rolledBack()
@@ -108,7 +116,10 @@ final class ReplicaBorrowing {
                 : ReplicaPairing.killReplica(state, running);
     }
 
-    /** The lender keeps the disks, and could not get ready for the guest that uses them. */
+    /**
+     * Reports that the local replica, as the lender, failed to prepare for the incoming guest. It
+     * keeps serving the disks.
+     */
     static Transition<ReplicaState, ReplicaCommand> onLenderPrepareFailed(
             ReplicaState state, Running running, ReplicaInput.StartFailed failure) {
         return running.role() instanceof Secondary(var primary, var address)

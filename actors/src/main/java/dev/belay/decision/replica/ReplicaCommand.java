@@ -12,60 +12,83 @@ import dev.belay.model.RunRight;
 import dev.belay.model.VmSpec;
 import java.util.List;
 
-/** Work that a replica's core hands out. */
+/**
+ * A side effect of a replica's state machine. A replica is one VM's process on one server. Most
+ * commands go to the hypervisor, which replies with a {@link ReplicaInput}. Reports go to the VM's
+ * entity (the cluster-wide actor that manages the VM).
+ */
 public sealed interface ReplicaCommand {
-    /** On disk before anything that follows: no epoch up to this one is begun here again. */
+    /**
+     * Durably records that only higher epochs may start on this server from now on. The write
+     * completes before any later command runs.
+     */
     record PersistEpochFloor(Epoch epochFloor) implements ReplicaCommand {}
 
-    /** To the hypervisor; answered by Started, StartedAndEnded or StartFailed. */
+    /**
+     * Starts the replica. The reply is {@code Started}, {@code StartedAndExited} or {@code
+     * StartFailed}.
+     */
     record Launch(RunRight runRight, VmSpec spec, DiskHistory diskHistory) implements ReplicaCommand {}
 
-    /** To the hypervisor; answered by Prepared or StartFailed. */
+    /** Prepares a secondary. The reply is {@code SecondaryPrepared} or {@code StartFailed}. */
     record Prepare(RunRight runRight, RunRight primary, PairPurpose purpose, VmSpec spec, DiskHistory diskHistory)
             implements ReplicaCommand {}
 
-    /** To the hypervisor; answered by InLockstep as soon as that is so, and never if it is not. */
+    /** Waits until the secondary is in sync. The only possible reply is {@code SecondaryInSync}. */
     record AwaitSync(RunRight runRight, RunRight primary) implements ReplicaCommand {}
 
-    /** To the hypervisor; answered by RaiseStep, then Raised or RaiseBroke. */
+    /**
+     * Syncs a secondary. The replies are {@code SyncProgressed}, then {@code SyncCompleted} or
+     * {@code SyncFailed}.
+     */
     record Sync(RunRight runRight, RunRight secondary, PairAddress address) implements ReplicaCommand {}
 
-    /** To the hypervisor; answered by WentSolo or GoSoloFailed. */
+    /**
+     * Continues without the peer (the loser). The reply is {@code WentSolo} or {@code
+     * GoSoloFailed}.
+     */
     record GoSolo(RunRight runRight, RunRight loser) implements ReplicaCommand {}
 
-    /** To the hypervisor; answered by Borrowed or BorrowFailed. */
+    /**
+     * Switches to the mirror's disks. The reply is {@code DisksBorrowed} or {@code BorrowFailed}.
+     */
     record Borrow(RunRight runRight, RunRight mirror) implements ReplicaCommand {}
 
-    /** To the hypervisor: put these media into the guest's CD drives, if they are not there. */
+    /** Inserts ISOs into the guest's CD drives, unless they are already inserted. */
     record InsertIsos(RunRight runRight, List<CdromSpec> drives) implements ReplicaCommand {
         public InsertIsos {
             drives = List.copyOf(drives);
         }
     }
 
-    /** To the hypervisor: grow the disks. DisksGrown goes to the entity if that succeeds. */
+    /** Grows the disks. On success, the entity receives {@code DisksGrown}. */
     record GrowDisks(RunRight runRight, List<DiskSpec> disks) implements ReplicaCommand {
         public GrowDisks {
             disks = List.copyOf(disks);
         }
     }
 
-    /** To the hypervisor: pass a checkpoint now. HandOver goes to the entity, also if it cannot. */
+    /** Takes a lockstep checkpoint now. The entity receives {@code HandOver} even if that fails. */
     record TakeCheckpoint(RunRight runRight, RunRight secondary, boolean userRequested)
             implements ReplicaCommand {}
 
-    /** To the hypervisor, which keeps it: the journal says that these two are in lockstep. */
+    /** Tells the hypervisor that this pair's lockstep has been committed to the journal. */
     record RecordLockstep(RunRight runRight, RunRight peer) implements ReplicaCommand {}
 
-    /** To the hypervisor: end this right and every older one. StopDone or StopFailed answer. */
+    /**
+     * Terminates this replica and all older ones. The reply is {@code StopCompleted} or {@code
+     * StopFailed}.
+     */
     record Terminate(RunRight runRight, boolean kill) implements ReplicaCommand {}
 
-    /** To the hypervisor. DiskJobOver goes to the entity unless the job still runs. */
+    /**
+     * Checks a disk job. The entity receives {@code DiskJobFinished} unless the job is still
+     * running.
+     */
     record CheckJob(DiskJob job) implements ReplicaCommand {}
 
-    /** To the hypervisor: make this start fail if it is copying a disk, which may take hours. */
+    /** Aborts the replica's start if it is still copying a disk, because a copy may take hours. */
     record CancelCopy(RunRight runRight) implements ReplicaCommand {}
 
-    /** To the VM's entity. */
     record NotifyEntity(VmInput report) implements ReplicaCommand {}
 }

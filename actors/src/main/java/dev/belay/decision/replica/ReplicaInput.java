@@ -10,11 +10,14 @@ import dev.belay.model.RunRight;
 import java.util.List;
 import java.util.Optional;
 
-/** What one VM's replica on a server is told: orders of the entity, and what happens here. */
+/**
+ * An input to a replica's state machine. A replica is one VM's process on one server, and is
+ * identified by a {@link RunRight}. An input is either a local event or a command from the VM's
+ * entity (the cluster-wide actor that manages the VM).
+ */
 public sealed interface ReplicaInput {
     RunRight runRight();
 
-    /** From the VM's entity. */
     record CommandReceived(VmAction.ReplicaCommand command) implements ReplicaInput {
         @Override
         public RunRight runRight() {
@@ -22,7 +25,7 @@ public sealed interface ReplicaInput {
         }
     }
 
-    /** What the hypervisor found when the process came up. */
+    /** The hypervisor found an existing replica when the node process started. */
     record Discovered(RunRight runRight, boolean running, String detail, ReplicaState.PairRole role)
             implements ReplicaInput {
         public Discovered(RunRight runRight, boolean running, String detail) {
@@ -30,23 +33,19 @@ public sealed interface ReplicaInput {
         }
     }
 
-    /**
-     * The start is done and its guest's CPUs run.
-     *
-     * @param durationMs milliseconds
-     */
+    /** The replica has started, and the guest's CPUs are running. */
     record Started(RunRight runRight, long durationMs, String detail) implements ReplicaInput {}
 
     /** The secondary waits for its primary at this address. */
     record SecondaryPrepared(RunRight runRight, RunRight primary, PairAddress address) implements ReplicaInput {}
 
-    /** This server sees the secondary in lockstep with its primary, and its disks are complete. */
+    /** The local secondary is in sync with its primary, and its disks are complete. */
     record SecondaryInSync(RunRight runRight, RunRight primary) implements ReplicaInput {}
 
     record SyncProgressed(RunRight runRight, RunRight secondary, SyncStage stage, int percent)
             implements ReplicaInput {}
 
-    /** Both are in lockstep. */
+    /** The primary has finished syncing its secondary. */
     record SyncCompleted(RunRight runRight, RunRight secondary, List<Timing> timings)
             implements ReplicaInput {
         public SyncCompleted {
@@ -55,15 +54,14 @@ public sealed interface ReplicaInput {
     }
 
     /**
-     * The primary could not be raised with this secondary.
-     *
-     * @param rolledBack the primary is an ordinary running replica again; otherwise its guest may stand
-     *     still
+     * The sync to this secondary failed.
+     * @param rolledBack whether the primary runs as a standalone replica again. If not, the guest
+     * may be paused.
      */
     record SyncFailed(RunRight runRight, RunRight secondary, String reason, boolean rolledBack)
             implements ReplicaInput {}
 
-    /** The replica has left its pair and is an ordinary running one. */
+    /** The replica now runs standalone, without its former peer (the loser). */
     record WentSolo(RunRight runRight, RunRight loser, List<Timing> timings) implements ReplicaInput {
         public WentSolo {
             timings = List.copyOf(timings);
@@ -72,29 +70,25 @@ public sealed interface ReplicaInput {
 
     record GoSoloFailed(RunRight runRight, RunRight loser, String reason) implements ReplicaInput {}
 
-    /**
-     * The guest has left its server's outdated disks, and runs over those that {@code mirror}
-     * keeps.
-     */
+    /** The guest has switched from its outdated local disks to the mirror's disks. */
     record DisksBorrowed(RunRight runRight, RunRight mirror) implements ReplicaInput {}
 
     record BorrowFailed(RunRight runRight, RunRight mirror, String reason) implements ReplicaInput {}
 
-    /** The start was done, and the replica has ended since. */
+    /** The replica started successfully, but has exited since. */
     record StartedAndExited(RunRight runRight, String detail) implements ReplicaInput {}
 
     /**
-     * The start failed or was not answered in time; something of it may run.
-     *
-     * @param neverRan known for sure: the guest's CPUs were never continued and never will be
+     * The start failed or timed out, and may have left processes running.
+     * @param neverRan whether it is certain that the guest's CPUs never ran and never will
      */
     record StartFailed(RunRight runRight, String reason, boolean retryElsewhere, boolean neverRan)
             implements ReplicaInput {}
 
     /**
-     * Nothing with an epoch up to this one runs: the hypervisor has ended it all.
-     *
-     * @param killReason that a guest which was asked to switch itself off had not, for people
+     * The hypervisor has terminated all of the VM's processes up to and including this epoch.
+     * @param killReason a message for users, present if the guest ignored a shutdown request and
+     * was killed
      */
     record StopCompleted(RunRight runRight, Optional<String> killReason) implements ReplicaInput {
         public StopCompleted(RunRight runRight) {
@@ -102,15 +96,15 @@ public sealed interface ReplicaInput {
         }
     }
 
-    /** It could not be ended: something with an epoch up to this one may still run. */
+    /** The stop failed, so a process of this or an earlier epoch may still be running. */
     record StopFailed(RunRight runRight, String reason) implements ReplicaInput {}
 
-    /** The replica's process is gone. */
+    /** The replica's process has exited. */
     record Exited(RunRight runRight, Cause cause, String detail) implements ReplicaInput {}
 
     /**
-     * The replica lives, and something is wrong: the guest panicked, a disk failed, its partner is
-     * gone.
+     * The replica is still alive but has a problem, such as a guest panic, a failed disk or a lost
+     * peer.
      */
     record ProblemDetected(RunRight runRight, VmInput report) implements ReplicaInput {}
 }

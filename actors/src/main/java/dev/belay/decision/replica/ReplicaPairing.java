@@ -26,35 +26,37 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a replica that runs does with one on another server, as plain values.
+ * State transitions for pairing a running replica (one VM's process on one server) with a peer on another server, and for leaving the pair. Commands come from the VM's entity (the cluster-wide actor that manages the VM). To go solo is to continue without the peer, which is then called the loser.
  *
  * <pre>
- *  Alone --RaisePair--> Copying --Raised--> Leads          Follows
- *    ^ ^                   |                  |               |
- *    | +---- RaiseBroke ---+ (if undone)    GoSolo          GoSolo
- *    +------------------------- WentSolo -- GoingSolo <-----------+
+ *  Alone --sync--> Syncing --SyncCompleted--> Primary     Secondary
+ *   ^ ^               |                          |            |
+ *   | +- SyncFailed --+ (if rolled back)       GoSolo       GoSolo
+ *   |                                            v            |
+ *   +--------------- WentSolo --------------- GoingSolo <-----+
  * </pre>
  *
- * <p>Invariants: with each second one a replica is raised once at most, over restarts of the
- * process too, for the floor covers the pair: an order that was held up on its way never starts one
- * that was given up. It leaves a partner only for an order that names this partner or a newer one.
+ * <p>A replica syncs each secondary at most once, even across node restarts. To ensure this, it raises the persisted epoch floor (the highest epoch already used on this server) to the secondary's epoch. A delayed command therefore never restarts an abandoned sync. A replica leaves its peer only if the command refers to that peer or to a newer peer.
  */
 public final class ReplicaPairing {
-    /** After so many tries to go on alone the replica is given up, and the VM starts anew. */
+    /**
+     * After this many attempts to go solo or borrow disks, the replica is killed and the VM
+     * restarts.
+     */
     static final int MAX_ROLE_CHANGE_ATTEMPTS = 5;
 
     private ReplicaPairing() {}
 
-    // ---- the second one
+    // ---- Secondary side
 
-    /** The order to prepare it has come again while it lives. */
+    /** Handles a repeated prepare command for a secondary that is already running. */
     static Transition<ReplicaState, ReplicaCommand> prepare(
             ReplicaState state, Running running, Prepare command) {
         if (!(running.role() instanceof Secondary(var primary, var address))
                 || !primary.equals(command.primary())) {
             return Transition.of(state);
         }
-        // What it is prepared for may be something else by now.
+        // The secondary may have been prepared for a different purpose.
         return Transition.of(
                 state,
                 address.filter(preparedAddress -> preparedAddress.purpose() == command.purpose())
@@ -63,7 +65,10 @@ public final class ReplicaPairing {
                         .orElse(command));
     }
 
-    /** Answers a repeated order with what the hypervisor still knew of the secondary. */
+    /**
+     * Stores and reports the secondary's address after the hypervisor has handled a repeated
+     * prepare command.
+     */
     static Transition<ReplicaState, ReplicaCommand> onPrepared(
             ReplicaState state, Running running, ReplicaInput.SecondaryPrepared prepared) {
         return running.role() instanceof Secondary(var primary, _) && primary.equals(prepared.primary())
@@ -74,8 +79,7 @@ public final class ReplicaPairing {
     }
 
     /**
-     * Asks the hypervisor: only that knows whether the two are in lockstep, as this process may
-     * have come up since.
+     * Always asks the hypervisor, because the node process may have restarted since the sync began.
      */
     static Transition<ReplicaState, ReplicaCommand> awaitSync(
             ReplicaState state, Running running, VmAction.AwaitSync command) {
@@ -95,7 +99,7 @@ public final class ReplicaPairing {
         return running.role() instanceof Secondary s && s.primary().equals(primary);
     }
 
-    // ---- the first one
+    // ---- Primary side
 
     static Transition<ReplicaState, ReplicaCommand> sync(
             ReplicaState state, Running running, VmAction.StartSync command) {
@@ -126,7 +130,7 @@ public final class ReplicaPairing {
                     Transition.of(
                             state,
                             new NotifyEntity(new VmInput.SyncCompleted(running.runRight(), secondary, List.of())));
-            // The one that it has is given up, or else there would be no newer one.
+            // A newer secondary implies that the current secondary has been abandoned.
             case Syncing s when secondary.epoch().isAfter(s.secondary().epoch()) ->
                     startGoingSolo(state, running, s.secondary(), 1);
             case Primary s when secondary.epoch().isAfter(s.secondary().epoch()) ->
@@ -174,7 +178,7 @@ public final class ReplicaPairing {
             return Transition.of(state);
         }
         if (!failure.rolledBack()) {
-            // Told again whenever the entity asks, until it orders to go on alone.
+            // The problem is reported on every query until the entity sends GoSolo.
             return onProblem(
                     state,
                     running.with(new Syncing(secondary, false)),
@@ -190,7 +194,7 @@ public final class ReplicaPairing {
                 || running.role().equals(new MigratingToLender(secondary, false));
     }
 
-    // ---- alone again
+    // ---- Leaving the pair
 
     static Transition<ReplicaState, ReplicaCommand> goSolo(
             ReplicaState state, Running running, VmAction.GoSolo command) {
@@ -211,9 +215,7 @@ public final class ReplicaPairing {
         return advanceEpochFloor(state, loser, transition);
     }
 
-    /**
-     * Leaves the partner, unless the order is about an earlier one: then it was held up on its way.
-     */
+    /** Leaves the peer, unless this is a delayed command that refers to an earlier peer. */
     private static Transition<ReplicaState, ReplicaCommand> leavePeer(
             ReplicaState state, Running running, RunRight peer, RunRight loser) {
         return peer.epoch().isAfter(loser.epoch())
@@ -238,7 +240,10 @@ public final class ReplicaPairing {
                 state.withPhase(new Stopping(running.runRight(), true, true)), new Terminate(running.runRight(), true));
     }
 
-    /** From here on no raise with the loser is begun, however late its order comes. */
+    /**
+     * Raises the epoch floor to the loser's epoch, so that a delayed command cannot start a sync
+     * with the loser.
+     */
     private static Transition<ReplicaState, ReplicaCommand> advanceEpochFloor(
             ReplicaState oldState, RunRight loser, Transition<ReplicaState, ReplicaCommand> transition) {
         if (!loser.epoch().isAfter(oldState.epochFloor())) {
@@ -273,20 +278,20 @@ public final class ReplicaPairing {
         return running.role() instanceof GoingSolo s && s.loser().equals(loser);
     }
 
-    /** Without a partner, what was wrong with the pair does not matter any more. */
+    /** Returns the replica as standalone, and clears any problem that concerned the pair. */
     private static Running withoutPeer(Running running) {
         return running.with(new Alone()).with(running.problem().filter(report -> !isPairProblem(report)));
     }
 
-    // ---- trouble
+    // ---- Problems
 
     /**
-     * Keeps the trouble to tell it again. That of the pair does not replace that of the guest
-     * itself.
+     * Reports a problem and stores it for later queries. A stored guest problem takes precedence
+     * over a new pair problem.
      */
     static Transition<ReplicaState, ReplicaCommand> onProblem(ReplicaState state, Running running, VmInput report) {
         if (report instanceof VmInput.DiskStalled) {
-            // It may answer by the time that the entity asks.
+            // Not stored, because the disk may respond again before the entity's next query.
             return Transition.of(state, new NotifyEntity(report));
         }
         if (!isPairProblem(report)) {
@@ -303,7 +308,7 @@ public final class ReplicaPairing {
         return report instanceof VmInput.PairNotification;
     }
 
-    /** The partner, as long as neither of the two is told to go on alone. */
+    /** Returns the peer, or empty if the replica is alone or going solo. */
     public static Optional<RunRight> peerOf(PairRole role) {
         return switch (role) {
             case Alone _, GoingSolo _ -> Optional.empty();

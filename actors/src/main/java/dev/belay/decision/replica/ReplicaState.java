@@ -9,13 +9,14 @@ import dev.belay.model.VmName;
 import java.util.Optional;
 
 /**
- * One VM on one server.
- *
- * @param epochFloor no right with an epoch up to this one is begun here any more; on disk
- * @param phase where the newest right stands here
+ * The state of a replica, which is one VM's process on one server. The VM's entity (the
+ * cluster-wide actor that manages the VM) authorizes each start with a {@link RunRight}. Each run
+ * right has a higher epoch than the previous one.
+ * @param epochFloor a persisted limit: only higher epochs may start on this server
+ * @param phase the lifecycle phase of the newest replica
  */
 public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
-    /** When the node's process comes up, before the hypervisor said what it found. */
+    /** Returns the state at node startup, before the hypervisor has reported existing replicas. */
     public static ReplicaState of(VmName vm, Epoch epochFloor) {
         return new ReplicaState(vm, epochFloor, new Absent());
     }
@@ -32,7 +33,10 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
         return phase() instanceof Running running && running.runRight().equals(runRight);
     }
 
-    /** One of two that listens to the other: it runs, and no raise of it is in hand. */
+    /**
+     * Returns the pair whose heartbeats this replica must monitor. The result is empty if the
+     * replica is not running, has no peer, or is currently syncing its peer.
+     */
     public Optional<ActivePair> activePair() {
         return phase() instanceof Running running
                         && !(running.role() instanceof Syncing syncing && syncing.inProgress())
@@ -44,21 +48,26 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
     }
 
     /**
-     * @param isPrimary the one that is heard; the other one does not know from when on they run in
-     *     lockstep until it hears from it
+     * The local replica and its peer.
+     * @param isPrimary whether the local replica is the primary. A secondary learns that lockstep
+     * has begun only when it receives a message from its primary.
      */
     public record ActivePair(RunRight local, RunRight peer, boolean isPrimary) {}
 
     public sealed interface Phase {}
 
-    /** Nothing of the VM is known here. */
+    /** This server has no record of a replica. */
     public record Absent() implements Phase {}
 
-    /** The hypervisor starts it. {@code pendingStop}: a stop that came meanwhile. */
+    /**
+     * The hypervisor is starting the replica.
+     * @param pendingStop a stop command that arrived during the start
+     */
     public record Starting(RunRight runRight, Optional<StopReplica> pendingStop) implements Phase {}
 
     /**
-     * @param problem told again whenever the entity asks
+     * The replica is running.
+     * @param problem a problem that is reported again whenever the entity asks
      */
     public record Running(RunRight runRight, String detail, Optional<VmInput> problem, PairRole role)
             implements Phase {
@@ -75,58 +84,65 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
         }
     }
 
-    /** What a replica that runs is to one on another server. */
+    /** A running replica's relationship to a replica on another server. */
     public sealed interface PairRole {}
 
     public record Alone() implements PairRole {}
 
     /**
-     * Brings its secondary into lockstep. Not {@code inProgress}: it was found so when the process came
-     * up, and how far it is the hypervisor knows.
+     * The replica is syncing its secondary.
+     * @param inProgress false if the sync failed without a rollback, or was discovered at node
+     * startup. In those cases, the sync's status must be queried from the hypervisor.
      */
     public record Syncing(RunRight secondary, boolean inProgress) implements PairRole {}
 
-    /** Runs in lockstep, and is the one that is heard. */
+    /** The replica serves clients and has a synced secondary. */
     public record Primary(RunRight secondary) implements PairRole {}
 
     /**
-     * Waits for its primary, or runs in lockstep with it; never heard.
-     *
-     * @param address where it waits; empty when the process came up since
+     * The replica waits for its primary or is in sync with it. Its output never reaches clients.
+     * @param address where it listens for the primary, or empty if the node process has restarted
+     * since
      */
     public record Secondary(RunRight primary, Optional<PairAddress> address) implements PairRole {}
 
     /**
-     * The pair is over and this one goes on alone. Not {@code inProgress}: it could not yet, and the
-     * next order tries again.
+     * The pair has split, and this replica is switching to standalone operation.
+     * @param loser the former peer
+     * @param inProgress false if the switch was not possible yet, in which case the next command
+     * retries it
      */
     public record GoingSolo(RunRight loser, int attempts, boolean inProgress) implements PairRole {}
 
     /**
-     * Runs over the disks that the other one keeps for it.
-     *
-     * @param attempts in vain; 0: it does
-     * @param inProgress it is being brought there; otherwise the next order tries again
+     * The guest uses (borrows) the mirror's disks because the local disks are outdated.
+     * @param attempts the attempts to switch to those disks, or zero once the switch has succeeded
+     * @param inProgress whether the switch is under way. After a failure, the next command retries
+     * it.
      */
     public record Borrowing(RunRight mirror, int attempts, boolean inProgress) implements PairRole {}
 
     /**
-     * Its guest goes to the server that lends it disks.
-     *
-     * @param sent that one has all of it, and here it never goes on
+     * The guest is migrating to the mirror whose disks it borrows (the lender).
+     * @param sent whether the lender has received the complete guest. If so, the guest must never
+     * resume on this server.
      */
     public record MigratingToLender(RunRight lender, boolean sent) implements PairRole {}
 
-    /** The hypervisor ends it; not {@code inProgress}: it could not, and the next order tries again. */
+    /**
+     * The hypervisor is stopping the replica.
+     * @param inProgress false if the stop failed, in which case the next command retries it
+     */
     public record Stopping(RunRight runRight, boolean kill, boolean inProgress) implements Phase {}
 
     /**
-     * A start failed and may have left something running: that is ended first, then {@code report} is
-     * told (safety.md 6). Not {@code inProgress}: it could not be, and the next order tries again.
+     * A failed start may have left processes running. They are terminated before the failure is
+     * reported (safety.md 6).
+     * @param inProgress false if the cleanup failed, in which case the next command retries it
      */
     public record CleaningUp(RunRight runRight, VmInput.ReplicaStartFailed report, boolean inProgress)
             implements Phase {}
 
-    /** {@code report}: how it ended, told again whenever the entity asks. */
+    /** The replica has terminated. The report is sent again whenever the entity asks. */
     public record Terminated(RunRight runRight, VmInput report) implements Phase {}
 }

@@ -24,21 +24,19 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * Pure state machine for one VM's instances on one server.
+ * The pure state machine for a replica, which is one VM's process on one server. It executes the commands of the VM's entity (the cluster-wide actor that manages the VM). Each start has a {@link RunRight} with a higher epoch than the previous start.
  *
  * <pre>
- *               +------ StartFailed ----> ClearingUp --StopDone--> Ended (tells ReplicaStartFailed)
- *               |
- *  Nothing --Start--> InStart --Started--> Runs -Ended--> Ended (tells ReplicaGone)
- *     |                  |                  |               ^  |
- *     +------- Stop -----+------ Stop ------+--> InStop ----+  +-- Start of a newer right --> InStart
+ *                     +-- StartFailed --> CleaningUp --StopCompleted--+
+ *                     |                                               v
+ *  Absent --start--> Starting --Started--> Running ----Exited----> Terminated
+ *     |               |                       |                       ^
+ *     +---- stop -----+--------- stop --------+--> Stopping ----------+
+ *
+ *  Terminated --start with a newer epoch--> Starting
  * </pre>
  *
- * <p>Invariants: an epoch starts at most once on a server, even across node restarts, because the
- * epoch floor is persisted before the hypervisor is called (safety.md 19). An instance is reported
- * as not running only when all its processes have exited and the floor prevents it from starting
- * again (safety.md 6). See {@link ReplicaPairing} for how a running instance works with its partner
- * on another server.
+ * <p>The epoch floor is the highest epoch that this server has started or rejected. It is persisted before the hypervisor is called, so an epoch starts at most once, even across node restarts (safety.md 19). A replica is reported as not running only when all its processes have exited and the floor prevents it from starting again (safety.md 6). {@link ReplicaPairing} handles the interaction with a peer on another server.
  */
 public final class ReplicaStateMachine {
     private ReplicaStateMachine() {}
@@ -100,7 +98,7 @@ public final class ReplicaStateMachine {
         };
     }
 
-    /** Orders are idempotent, because the entity resends each one until it gets a reply. */
+    /** Commands are idempotent, because the entity resends each command until it gets a reply. */
     private static Transition<ReplicaState, ReplicaCommand> onCommand(
             ReplicaState state, ReplicaContext context, VmAction.ReplicaCommand command) {
         var runRight = command.runRight();
@@ -145,13 +143,17 @@ public final class ReplicaStateMachine {
                             state,
                             runRight,
                             _ -> Transition.of(state, new ReplicaCommand.InsertIsos(runRight, drives)));
-            // The hypervisor checks for lockstep, and HandOver is sent either way.
+            // No state check is needed here. The hypervisor checks for lockstep, and the entity
+            // receives HandOver in any case.
             case VmAction.ForceCheckpoint(_, var secondary, var userRequested) ->
                     Transition.of(state, new ReplicaCommand.TakeCheckpoint(runRight, secondary, userRequested));
         };
     }
 
-    /** Does nothing unless the instance is running. The entity learns of an exit by polling. */
+    /**
+     * Calls the handler if the replica is running. Otherwise no reply is needed, because the entity
+     * detects an exit by polling.
+     */
     private static Transition<ReplicaState, ReplicaCommand> ifRunning(
             ReplicaState state,
             RunRight runRight,
@@ -163,9 +165,6 @@ public final class ReplicaStateMachine {
 
     // ---- start
 
-    /**
-     * @param startCommand the command that starts the instance
-     */
     private static Transition<ReplicaState, ReplicaCommand> start(
             ReplicaState state, ReplicaContext context, RunRight runRight, ReplicaCommand startCommand) {
         return switch (state.phase()) {
@@ -177,7 +176,8 @@ public final class ReplicaStateMachine {
                             new NotifyEntity(new VmInput.ReplicaStarted(runRight, s.detail(), List.of())));
             case CleaningUp s when s.runRight().equals(runRight) -> retryCleanup(state, s);
             case Terminated s when s.runRight().equals(runRight) -> Transition.of(state, new NotifyEntity(s.report()));
-            // Only after the exit was observed: a QEMU process being killed is still running.
+            // Send ReplicaGone only in these two phases, because they have no process left. A QEMU
+            // process that is being killed still counts as running.
             case Absent _, Terminated _ when !runRight.epoch().isAfter(state.epochFloor()) ->
                     Transition.of(
                             state,
@@ -191,7 +191,8 @@ public final class ReplicaStateMachine {
             case Absent _, Running _, Terminated _, Stopping _, CleaningUp _
                     when !runRight.epoch().isAfter(state.epochFloor()) ->
                     Transition.of(state);
-            // One operation at a time. The entity resends its order until it gets a reply.
+            // Only one operation runs at a time. The entity resends its command until it gets a
+            // reply.
             case Starting _ -> Transition.of(state);
             case Stopping s when s.inProgress() -> Transition.of(state);
             case CleaningUp s when s.inProgress() -> Transition.of(state);
@@ -263,7 +264,7 @@ public final class ReplicaStateMachine {
                         new NotifyEntity(new VmInput.SecondaryReady(runRight, prepared.address()))));
     }
 
-    /** Applies a stop order that arrived during startup. */
+    /** Applies a stop command that arrived while the replica was starting. */
     private static Transition<ReplicaState, ReplicaCommand> applyPendingStop(
             ReplicaState oldState, Transition<ReplicaState, ReplicaCommand> transition) {
         if (!(oldState.phase() instanceof Starting(_, var stop)) || stop.isEmpty()) {
@@ -275,7 +276,10 @@ public final class ReplicaStateMachine {
         return new Transition<>(stopTransition.state(), commands);
     }
 
-    /** Reporting a failed start promises that nothing is running, so kill any leftovers first. */
+    /**
+     * Kills any leftover processes first, because reporting a failed start guarantees that nothing
+     * is running.
+     */
     private static Transition<ReplicaState, ReplicaCommand> cleanUp(
             ReplicaState state, ReplicaInput.StartFailed failure) {
         var runRight = failure.runRight();
@@ -306,7 +310,7 @@ public final class ReplicaStateMachine {
                             runRight,
                             state.withPhase(new Starting(s.runRight(), Optional.of(command))),
                             new ReplicaCommand.CancelCopy(s.runRight()));
-            // A newer epoch is starting, which stops all older ones first.
+            // A newer replica is starting, and its start terminates all older replicas.
             case Starting _ -> Transition.of(state);
             case CleaningUp s when !runRight.epoch().isAfter(s.runRight().epoch()) ->
                     retryCleanup(state, s);
@@ -331,8 +335,8 @@ public final class ReplicaStateMachine {
     }
 
     /**
-     * Rejects this epoch and older ones from now on. A raised floor is persisted before any other
-     * command runs.
+     * Rejects this epoch and older epochs from now on. If the epoch floor changes, it is persisted
+     * before any other command runs.
      */
     private static Transition<ReplicaState, ReplicaCommand> advanceEpochFloor(
             ReplicaState oldState, RunRight runRight, ReplicaState newState, ReplicaCommand... commands) {
@@ -361,7 +365,7 @@ public final class ReplicaStateMachine {
             }
             case CleaningUp s when !s.runRight().epoch().isAfter(runRight.epoch()) ->
                     Transition.of(state.withPhase(new Terminated(s.runRight(), s.report())), new NotifyEntity(s.report()));
-            // The stop says nothing about an instance that was started after it.
+            // The completed stop does not cover a replica that was started after it.
             case Starting s when !s.runRight().epoch().isAfter(runRight.epoch()) -> Transition.of(state);
             case Running s when !s.runRight().epoch().isAfter(runRight.epoch()) -> Transition.of(state);
             // The stop was for an epoch older than the current one.
@@ -388,14 +392,17 @@ public final class ReplicaStateMachine {
     // ---- discovery and events
 
     /**
-     * @param lockstepPeer the lockstep partner according to the cluster log
+     * Replies to the entity's poll.
+     * @param lockstepPeer present if the journal records that the replica is in lockstep with this
+     * peer
      */
     private static Transition<ReplicaState, ReplicaCommand> onStatusQuery(
             ReplicaState state, ReplicaContext context, RunRight runRight, Optional<RunRight> lockstepPeer) {
         return switch (state.phase()) {
             case Running s when s.runRight().equals(runRight) && context.isRunning() ->
                     reportRunningStatus(state, s, context, lockstepPeer);
-            // The exit notification may have been missed, for example during adoption.
+            // The exit notification may have been missed, for example while reattaching after a
+            // node restart.
             case Running s when s.runRight().equals(runRight) ->
                     onExited(state, runRight, Cause.DIED, "exit status unknown");
             case Starting s when s.runRight().equals(runRight) -> Transition.of(state);
@@ -404,7 +411,7 @@ public final class ReplicaStateMachine {
             case CleaningUp s when !runRight.epoch().isAfter(s.runRight().epoch()) ->
                     retryCleanup(state, s);
             case Terminated s when s.runRight().equals(runRight) -> Transition.of(state, new NotifyEntity(s.report()));
-            // The newer epoch's start may still be stopping the older instance.
+            // The newer epoch's start may still be stopping the older replica.
             case Starting s when s.runRight().epoch().isAfter(runRight.epoch()) -> Transition.of(state);
             case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _ ->
                     advanceEpochFloor(

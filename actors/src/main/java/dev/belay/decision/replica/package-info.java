@@ -1,4 +1,7 @@
-/** How a server executes a VM's orders, and how a primary and its secondary monitor each other. */
+/**
+ * How a server executes the commands for a VM, and how a primary and its secondary monitor each
+ * other.
+ */
 @NullMarked
 package dev.belay.decision.replica;
 

@@ -8,14 +8,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What is told of the parts that one sensor looks at. It counts looks, not time, so a machine that
- * stood still does not take its parts for bad.
+ * Debounces one sensor's health readings of hardware components. It counts polls instead of time,
+ * so that a paused machine does not report its components as failed.
  *
- * <p>Bad news is told soon, and good news late: a part is well again after {@value #RECOVERY_POLLS}
- * good looks in a row, and after twice as many with each relapse. What cannot be seen is neither: a
- * part that was sick stays so until it is seen to be well, or is gone for as long.
- *
- * @param maxRecoveryPolls good ones in a row after which a part is trusted, however often it failed
+ * <p>Failures are reported quickly and recoveries slowly. An unhealthy component recovers after it
+ * has been healthy or absent for {@value #RECOVERY_POLLS} consecutive polls. That number doubles
+ * with each relapse. Readings of unknown health are ignored while a component is unhealthy.
+ * @param maxRecoveryPolls caps the number of polls that a recovery requires
  */
 public record ComponentStateMachine(List<TrackedComponent> trackedComponents, long maxRecoveryPolls) {
     static final ComponentStateMachine INITIAL = withMaxRecoveryPolls(Long.MAX_VALUE);
@@ -23,27 +22,25 @@ public record ComponentStateMachine(List<TrackedComponent> trackedComponents, lo
     static final int RECOVERY_POLLS = 30;
     static final int MAX_DOUBLINGS = 5;
 
-    /** A sensor that is late now and then is none that is missing. */
+    /** Tolerates a sensor that is occasionally late. */
     static final int MISSED_POLLS_THRESHOLD = 4;
 
-    /** One input that was read wrongly is no heat. */
+    /** Keeps a single wrong temperature reading from counting as overheating. */
     static final int HOT_POLLS_THRESHOLD = 3;
 
     public ComponentStateMachine {
         trackedComponents = List.copyOf(trackedComponents);
     }
 
-    /** Of parts that nobody has seen yet. */
+    /** Returns the initial state, with no components. */
     public static ComponentStateMachine withMaxRecoveryPolls(long maxRecoveryPolls) {
         return new ComponentStateMachine(List.of(), maxRecoveryPolls);
     }
 
     /**
-     * One part.
-     *
-     * @param worsePolls looks in a row that were worse than what is told
-     * @param goodPolls looks in a row that were better than what is told, or as good as can be
-     * @param recentFailures how often it got sick, lately
+     * The reported state of one component, and the counters that decide when it changes.
+     * @param worsePolls consecutive polls that were worse than the reported health
+     * @param goodPolls consecutive polls that were healthy or better than the reported health
      */
     record TrackedComponent(Component reported, int worsePolls, int goodPolls, int recentFailures) {
         static TrackedComponent initial(Component reading) {
@@ -65,8 +62,9 @@ public record ComponentStateMachine(List<TrackedComponent> trackedComponents, lo
                         ? new TrackedComponent(reported, 0, goodPolls + 1, recentFailures)
                         : report(reading);
             }
-            // A disk that is well may warn that it fills up, and stop that. Other reasons have
-            // figures that change with each look, which is no news.
+            // The health is unchanged. Still report a disk's new reading, because a low-space
+            // warning may have appeared or cleared. For other components, only the numbers in the
+            // reason text change.
             var next = reading.kind() == Kind.DISK ? reading : reported;
             return reported.health() == Health.HEALTHY ? afterHealthyPoll(next) : new TrackedComponent(reported, 0, 0, recentFailures);
         }
@@ -76,14 +74,14 @@ public record ComponentStateMachine(List<TrackedComponent> trackedComponents, lo
             return new TrackedComponent(reading, 0, 0, becameUnhealthy ? recentFailures + 1 : recentFailures);
         }
 
-        /** After long enough what was before does not count any more. */
+        /** Resets the failure count once the component has been healthy for long enough. */
         private TrackedComponent afterHealthyPoll(Component next) {
             return goodPolls + 1 < RECOVERY_POLLS << MAX_DOUBLINGS
                     ? new TrackedComponent(next, 0, goodPolls + 1, recentFailures)
                     : new TrackedComponent(next, 0, 0, 0);
         }
 
-        /** Not to be seen any more: it was taken out, say. */
+        /** Handles a poll that no longer lists the component. Returns empty to stop tracking it. */
         Optional<TrackedComponent> afterAbsence(long maxRecoveryPolls) {
             return !reported.isSick() || goodPolls + 1 >= requiredGoodPolls(maxRecoveryPolls)
                     ? Optional.empty()
@@ -107,7 +105,7 @@ public record ComponentStateMachine(List<TrackedComponent> trackedComponents, lo
         return trackedComponents.stream().map(TrackedComponent::reported).toList();
     }
 
-    /** All parts that the sensor saw at once. */
+    /** Applies one poll, which lists all components that the sensor found. */
     public ComponentStateMachine onReadings(List<Component> components) {
         var next = new ArrayList<TrackedComponent>();
         for (var component : components) {
@@ -128,9 +126,9 @@ public record ComponentStateMachine(List<TrackedComponent> trackedComponents, lo
     }
 
     /**
-     * The sensor has not answered yet. A disk whose sensor waits hangs itself.
-     *
-     * @param missedPolls that went unanswered in a row
+     * Applies a poll that timed out. If a disk's sensor keeps timing out, the disk itself counts as
+     * hung.
+     * @param missedPolls the number of consecutive polls that timed out
      */
     public ComponentStateMachine onSensorTimeout(int missedPolls) {
         return new ComponentStateMachine(

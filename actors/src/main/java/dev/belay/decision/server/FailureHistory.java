@@ -5,15 +5,14 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * How often a server was lost, as far as it counts. Time comes in from outside: somebody says that
- * a loss is an hour old, or that the server has been up for long enough.
- *
- * @param count of all losses ever; each is known by its number, from 1
- * @param recent numbers of those that are not old yet, oldest first, at most {@link #QUARANTINE_THRESHOLD}
- * @param quarantined lost so often in a short time that it gets no new VMs
+ * Tracks a server's recent failures, so that it can be quarantined if it fails repeatedly. This
+ * record has no clock: external timers expire old failures and lift the quarantine.
+ * @param count the total number of failures
+ * @param recent the sequence numbers (starting at 1) of the failures within {@link #WINDOW}, oldest
+ * first. At most {@link #QUARANTINE_THRESHOLD} are kept
+ * @param quarantined whether the server is avoided for new VMs
  */
 public record FailureHistory(long count, List<Long> recent, boolean quarantined) {
-    /** So many losses within the window put a server into quarantine. */
     public static final int QUARANTINE_THRESHOLD = 3;
 
     public static final Duration WINDOW = Duration.ofHours(1);

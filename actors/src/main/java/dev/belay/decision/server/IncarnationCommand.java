@@ -2,29 +2,37 @@ package dev.belay.decision.server;
 
 import dev.belay.model.Incarnation;
 
-/** Work that the core of a server's node hands out. */
+/**
+ * A side effect of {@link IncarnationStateMachine}, which manages this server's incarnation
+ * (generation number).
+ */
 public sealed interface IncarnationCommand {
     /**
-     * On disk before anything that follows.
-     *
-     * @param cleanedUp it is ended: nothing of it runs and nothing will
+     * Stores the incarnation on disk before any later command runs.
+     * @param cleanedUp whether all processes of the incarnation have been killed, and none will
+     * start again
      */
     record Persist(Incarnation incarnation, boolean cleanedUp) implements IncarnationCommand {}
 
-    /** Renew the lease of this one from here on; NONE: of none. */
+    /** Renews this incarnation's lease from now on. {@link Incarnation#NONE} stops the renewals. */
     record HoldLease(Incarnation incarnation) implements IncarnationCommand {}
 
-    /** Ask the server's entity to be admitted. */
+    /**
+     * Requests admission from the server's entity (the cluster-wide actor that manages the server).
+     */
     record Join(Incarnation lastIncarnation, boolean cleanedUp) implements IncarnationCommand {}
 
-    /** Look again for what runs here; Adopted answers. */
+    /**
+     * Retries discovering the VMs that run on this server. The reply is {@link
+     * IncarnationInput.Reattached}.
+     */
     record Reattach() implements IncarnationCommand {}
 
     /**
-     * Forget the replicas and kill everything; CleanDone or CleanFailed answer.
-     *
-     * @param isNewToCluster the journal has never heard of this server: what lies here of VMs' disks is
-     *     of an earlier cluster, and has to be set aside before the server is admitted
+     * Kills and discards all replicas (VM processes). The reply is {@link
+     * IncarnationInput.CleanupCompleted} or {@link IncarnationInput.CleanupFailed}.
+     * @param isNewToCluster true if the journal has no record of this server. Any VM disks on the
+     * server then belong to an earlier cluster, and must be set aside before admission.
      */
     record KillAllReplicas(Incarnation upTo, boolean isNewToCluster) implements IncarnationCommand {
         public KillAllReplicas(Incarnation upTo) {
@@ -32,9 +40,12 @@ public sealed interface IncarnationCommand {
         }
     }
 
-    /** Have every guest power off; AllShutDown answers. */
+    /** Powers off every guest. The reply is {@link IncarnationInput.GuestsShutDown}. */
     record ShutDownGuests() implements IncarnationCommand {}
 
-    /** To the server's entity: this incarnation has ended, and none comes in this boot. */
+    /**
+     * Notifies the server's entity that this incarnation has ended, and that the server will not
+     * rejoin until it reboots.
+     */
     record SignOff(Incarnation incarnation) implements IncarnationCommand {}
 }

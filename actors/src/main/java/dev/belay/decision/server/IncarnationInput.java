@@ -2,36 +2,42 @@ package dev.belay.decision.server;
 
 import dev.belay.model.Incarnation;
 
-/** What the core of a server's node is told. */
+/**
+ * An input to the local state machine that manages this server's {@link Incarnation}. An
+ * incarnation is a generation number, which increases after a reboot or fencing. It is assigned by
+ * the server's entity (the cluster-wide actor that manages the server).
+ */
 public sealed interface IncarnationInput {
-    /** The hypervisor knows what runs. */
+    /** The hypervisor has reattached to the VMs that were running when the node process started. */
     record Reattached() implements IncarnationInput {}
 
-    /** It is time to ask again. */
+    /** A periodic timer fired, so pending requests are retried. */
     record Tick() implements IncarnationInput {}
 
-    /** From the server's entity. */
+    /** The server's entity admitted this incarnation. */
     record Admitted(Incarnation incarnation) implements IncarnationInput {}
 
     /**
-     * From the server's entity: end what incarnations up to this one left.
-     *
-     * @param fenced otherwise a node that serves it need not: its own join is on the way
+     * A command from the server's entity to terminate all processes of incarnations up to and
+     * including {@code upTo}.
+     * @param fenced whether that incarnation was fenced. If not, a node that is still running as
+     * that incarnation may ignore the command, because the entity has not received its join request
+     * yet
      */
     record CleanUp(Incarnation upTo, boolean fenced) implements IncarnationInput {}
 
-    /** Nothing that Belay started runs here any more. */
+    /** All processes that Belay started on this server have terminated. */
     record CleanupCompleted() implements IncarnationInput {}
 
-    /** Not everything could be ended: something may still run. */
+    /** Some processes could not be terminated and may still be running. */
     record CleanupFailed() implements IncarnationInput {}
 
-    /** The quorum says that this incarnation has no lease any more. */
+    /** The quorum refused to renew this incarnation's lease. */
     record LeaseRefused(Incarnation incarnation) implements IncarnationInput {}
 
-    /** The system is being shut down, and what could move has left. */
+    /** The operating system is shutting down, and all VMs that could migrate have done so. */
     record Leave() implements IncarnationInput {}
 
-    /** No guest runs here any more, or none that can be shut down. */
+    /** The attempt to shut down the remaining guests has finished. */
     record GuestsShutDown() implements IncarnationInput {}
 }

@@ -2,38 +2,50 @@ package dev.belay.decision.server;
 
 import dev.belay.model.Incarnation;
 
-/** How a server holds its incarnation. */
+/**
+ * A server's progress in acquiring, holding and giving up its {@link Incarnation}, the generation
+ * number that increases after a reboot or fencing.
+ */
 public sealed interface IncarnationState {
-    /** The newest that this server knows to have had. */
+    /** Returns the newest incarnation that this server has recorded for itself. */
     Incarnation lastIncarnation();
 
     /**
-     * It is not known yet what an earlier process of this node left running.
-     *
-     * @param rebooted since it was given {@code lastIncarnation}: that is over, whoever welcomes it
+     * The node is discovering which VMs its previous process left running.
+     * @param rebooted whether the server has rebooted since it received its last incarnation. If
+     * so, that incarnation has ended, and a late admission does not revive it.
      */
     record Reattaching(Incarnation lastIncarnation, boolean cleanedUp, boolean rebooted)
             implements IncarnationState {}
 
     /**
-     * Asks to be admitted. {@code cleanedUp}: everything up to {@code lastIncarnation} is killed and that was said
-     * or is being said; it is never used again.
+     * The server is requesting admission.
+     * @param cleanedUp whether all processes of the last incarnation and of older ones have been
+     * killed. The join request reports this to the cluster, so that incarnation must never be used
+     * again.
      */
     record Joining(Incarnation lastIncarnation, boolean cleanedUp) implements IncarnationState {}
 
-    /** Admitted: keeps its lease and runs what it is told. */
+    /** The server is admitted, renews its lease and executes VM commands. */
     record Serving(Incarnation lastIncarnation) implements IncarnationState {}
 
-    /** Its system is being shut down: takes nothing new, and shuts down what it runs. */
+    /**
+     * The operating system is shutting down, so the server stops its VMs and accepts no new VMs.
+     */
     record Leaving(Incarnation lastIncarnation) implements IncarnationState {}
 
-    /** As {@link CleaningUp}, and then it is {@link Left}. */
+    /** The server is killing its remaining VM processes before it shuts down. */
     record FinalCleanup(Incarnation lastIncarnation, boolean inProgress) implements IncarnationState {}
 
-    /** It has said goodbye, and asks for no other incarnation: the next boot does. */
+    /**
+     * The server has announced its shutdown to the cluster, and does not rejoin until it reboots.
+     */
     record Left(Incarnation lastIncarnation) implements IncarnationState {}
 
-    /** Kills everything. Not {@code inProgress}: it could not, and tries again. */
+    /**
+     * The server is killing all its VM processes.
+     * @param inProgress false if the attempt failed and will be retried
+     */
     record CleaningUp(Incarnation lastIncarnation, Incarnation upTo, boolean inProgress)
             implements IncarnationState {}
 }

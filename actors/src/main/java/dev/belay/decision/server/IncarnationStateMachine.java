@@ -14,23 +14,19 @@ import dev.belay.decision.server.IncarnationState.Serving;
 import dev.belay.model.Incarnation;
 
 /**
- * Pure state machine for how a server's node acquires and holds its incarnation.
+ * The pure state machine that acquires and holds this server's incarnation. An incarnation is a generation number, which increases after a reboot or fencing.
  *
  * <pre>
- *  Adopting --Adopted--> Asking --Welcome--> Serving
- *                         | ^ ^                | |
- *               MustClean | | +- LeaseRefused -+ | MustClean
- *                         v |                    |
- *                       Cleaning <---------------+
+ *  Reattaching --Reattached--> Joining --Admitted--> Serving
+ *                               | ^ ^                 | |
+ *                       CleanUp | | +- LeaseRefused --+ | CleanUp
+ *                               v |                     |
+ *                             CleaningUp <--------------+
  *
- *  Serving --Leave--> Leaving --AllShutDown--> Ending --CleanDone--> Left
+ *  Serving --Leave--> Leaving --GuestsShutDown--> FinalCleanup --CleanupCompleted--> Left
  * </pre>
  *
- * <p>Invariants: an incarnation that was declared clean is never reused, even across node restarts,
- * because the declaration is persisted before it is sent. Neither is an incarnation from an earlier
- * boot: a node that accepted such a stale welcome would consider itself admitted while the cluster
- * log waits for its next incarnation. Start orders are accepted only for the current incarnation
- * (safety.md 1, 11).
+ * <p>An incarnation is cleaned up when all its replicas (VM processes) have been killed. It is then never reused, even across node restarts, because the cleanup is persisted before it is reported. An incarnation from an earlier boot is not reused either. Otherwise the node would act as admitted while the cluster waits for its next incarnation. Start commands are accepted only for the current incarnation (safety.md 1, 11).
  */
 public final class IncarnationStateMachine {
     private IncarnationStateMachine() {}
@@ -52,9 +48,9 @@ public final class IncarnationStateMachine {
     }
 
     /**
-     * Whether to pass this order on to the VM's instance. Stop orders are always accepted once the
-     * node knows what is running. Other orders require the current incarnation, and are dropped
-     * when it is about to end.
+     * Returns whether to forward a command to the VM's replica. Stop commands are accepted for any
+     * incarnation, unless the server is reattaching, is cleaning up or has left. Other commands
+     * require the current incarnation, and are dropped when that incarnation is about to end.
      */
     public static boolean acceptsCommand(IncarnationState state, VmAction.ReplicaCommand command) {
         boolean isStop = command instanceof VmAction.StopReplica;
@@ -113,7 +109,8 @@ public final class IncarnationStateMachine {
     private static Transition<IncarnationState, IncarnationCommand> whenInFinalCleanup(
             IncarnationState.FinalCleanup state, IncarnationInput input) {
         return switch (input) {
-            // Existing disks may belong to another cluster. The next start checks that.
+            // Do not persist the cleanup if the server was never admitted. Its disks may belong to
+            // another cluster, and the next start must still check that.
             case IncarnationInput.CleanupCompleted() when state.lastIncarnation().equals(Incarnation.NONE) ->
                     signOff(state.lastIncarnation());
             case IncarnationInput.CleanupCompleted() -> {
@@ -127,13 +124,16 @@ public final class IncarnationStateMachine {
         };
     }
 
-    /** Resends the farewell until the process exits, because messages can be lost. */
+    /** Resends the sign-off until the process exits, because messages can be lost. */
     private static Transition<IncarnationState, IncarnationCommand> whenLeft(
             IncarnationState.Left state, IncarnationInput input) {
         return input instanceof IncarnationInput.Tick ? signOff(state.lastIncarnation()) : Transition.of(state);
     }
 
-    /** Ignores other input until running instances are adopted. Senders retry. */
+    /**
+     * Ignores other inputs until the node has reattached to its running replicas. Their senders
+     * will retry.
+     */
     private static Transition<IncarnationState, IncarnationCommand> whenReattaching(
             Reattaching state, IncarnationInput input) {
         return switch (input) {
@@ -159,12 +159,12 @@ public final class IncarnationStateMachine {
             Joining state, IncarnationInput input) {
         return switch (input) {
             case IncarnationInput.Tick() -> requestAdmission(state.lastIncarnation(), state.cleanedUp());
-            // A late welcome must not revive an incarnation that was declared clean.
+            // A late admission must not revive an incarnation that was reported as cleaned up.
             case IncarnationInput.Admitted(var incarnation)
                     when state.lastIncarnation().isAfter(incarnation)
                             || (state.cleanedUp() && state.lastIncarnation().equals(incarnation)) ->
                     Transition.of(state);
-            // A new incarnation requires that all earlier instances have been killed.
+            // A new incarnation requires that all earlier replicas have been killed.
             case IncarnationInput.Admitted(var incarnation)
                     when !state.cleanedUp() && !state.lastIncarnation().equals(incarnation) ->
                     startCleanup(state.lastIncarnation(), incarnation);
@@ -214,7 +214,7 @@ public final class IncarnationStateMachine {
         };
     }
 
-    /** Reports nothing and accepts no orders until all instances have been killed. */
+    /** Reports nothing and accepts no commands until all replicas have been killed. */
     private static Transition<IncarnationState, IncarnationCommand> whenCleaningUp(
             CleaningUp state, IncarnationInput input) {
         return switch (input) {
@@ -245,7 +245,7 @@ public final class IncarnationStateMachine {
         return Transition.of(
                 new CleaningUp(lastIncarnation, upTo, true),
                 new HoldLease(Incarnation.NONE),
-                // Requested only for a server that the cluster log does not know.
+                // A cleanup up to NONE is requested only for a server that is not in the journal.
                 new KillAllReplicas(upTo, upTo.equals(Incarnation.NONE)));
     }
 }

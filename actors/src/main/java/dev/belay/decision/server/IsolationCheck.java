@@ -4,17 +4,17 @@ import dev.belay.decision.server.ServerLiveness.ConnectResult;
 import java.util.Collection;
 
 /**
- * Tells a node that is cut off from one that has lost a server. It misses the servers one after the
- * other, so that the first looks like a single loss. A doubt that it tried to store then could
- * arrive when the cut is over, and take the lease from a server that was never away (safety.md 13).
+ * Distinguishes this node's own isolation from the failure of a server. An isolated node detects
+ * the missing servers one at a time, so the first looks like a single failure. The node must not
+ * try to mark that server as suspect. The write could be committed after the partition heals, and a
+ * healthy server would lose its permission to run VMs (safety.md 13).
  */
 public final class IsolationCheck {
     private IsolationCheck() {}
 
     /**
-     * @param hasQuorum whether the journal has one for this node
-     * @param servers what this node has seen of each server. Their processes are missed sooner than
-     *     their heartbeats
+     * Returns whether this node can reach neither a quorum nor any server. It uses the process
+     * probes, which detect silence sooner than heartbeats do.
      */
     public static boolean isIsolated(boolean hasQuorum, Collection<ServerLiveness> servers) {
         return !hasQuorum

@@ -10,50 +10,61 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Work that a server's entity hands out. Every action is idempotent: it is sent again after a
- * restart.
+ * A side effect of a server's entity (the cluster-wide actor that manages the server). Every action
+ * must be idempotent, because it is sent again after a restart. An {@link Incarnation} is the
+ * server's generation number.
  */
 public sealed interface ServerAction {
-    /** To the server's node: you are in, with this incarnation. */
+    /** Notifies the server of its admission and its new incarnation. */
     record NotifyAdmitted(Server server) implements ServerAction {}
 
     /**
-     * To the server's node: kill what incarnations up to this one left, then ask again as its
-     * successor.
-     *
-     * @param fenced otherwise a node that holds {@code upTo} need not: its own join is on the way
+     * Makes the server kill all processes of incarnations up to and including {@code upTo}, and
+     * then rejoin with the next incarnation.
+     * @param fenced whether that incarnation was fenced. If not, a node that is still running as
+     * that incarnation may ignore the request, because the entity has not received its join request
+     * yet
      */
     record RequestCleanup(ServerName server, Incarnation upTo, boolean fenced) implements ServerAction {}
 
     /**
-     * Wait until no lease of this incarnation can be live, from now on, then say LeaseWaited.
-     *
-     * @param suspicionId its number, so that what was begun for an earlier one is known; {@link #FENCED}:
-     *     the incarnation is fenced, and gets no lease any more
-     * @param duration empty: the journal does not say which terms its leases had, so for as long as
-     *     the longest that the waiter knows of
+     * Waits until every lease of this incarnation must have expired, and then sends {@link
+     * ServerInput.LeaseExpired}. The wait starts when the action runs.
+     * @param suspicionId distinguishes the occasions on which the server was suspected of having
+     * failed, so that an outdated wait can be discarded. It is {@link #FENCED} if the incarnation
+     * is already fenced
+     * @param duration empty if the journal has no lease settings for the server. The waiting node
+     * then assumes the longest known lease
      */
     record AwaitLeaseExpiry(Incarnation incarnation, long suspicionId, Optional<Duration> duration)
             implements ServerAction {
         public static final long FENCED = 0;
 
-        /** Whoever waits may have other terms in its configuration, and an old copy of ours. */
+        /**
+         * Includes the duration in the action. The waiting node cannot determine it reliably: its
+         * own lease settings may differ, and its copy of this server's settings may be stale.
+         */
         static AwaitLeaseExpiry of(Server server, long suspicionId) {
             return new AwaitLeaseExpiry(
                     server.incarnation(), suspicionId, server.terms().map(LeaseTerms::expiryWait));
         }
     }
 
-    /** Run the server's fence agent if it has one, then say AgentAnswered. */
+    /**
+     * Runs the server's fence agent, if any, and then sends {@link ServerInput.FenceAgentFinished}.
+     */
     record CallFenceAgent(ServerName server, Incarnation incarnation) implements ServerAction {}
 
-    /** Whatever the fence agent has not done yet to this server it shall not do any more. */
+    /** Cancels the steps that the server's fence agent has not performed yet. */
     record CancelFenceAgent(ServerName server) implements ServerAction {}
 
-    /** Say LossAged when the window is over, counted from now. */
+    /**
+     * Sends {@link ServerInput.FailureExpired} once the failure is too old to count toward
+     * quarantine.
+     */
     record ScheduleFailureExpiry(long failureNumber) implements ServerAction {}
 
-    /** Say CooledDown when the cool-down is over, counted from now. */
+    /** Sends {@link ServerInput.CooledDown} after the quarantine's cool-down period. */
     record ScheduleCoolDown(Incarnation incarnation) implements ServerAction {}
 
     record NotifyVm(VmName vm, VmInput notification) implements ServerAction {}

@@ -22,7 +22,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** How a server gets its incarnation, and keeps it over a restart of its node's process. */
+/**
+ * Assigns a server its incarnation (generation number), and lets it keep that incarnation when only
+ * its node process restarts.
+ */
 final class ServerAdmission {
     private ServerAdmission() {}
 
@@ -32,8 +35,8 @@ final class ServerAdmission {
     }
 
     /**
-     * It answers, in the same life as before. What it says of its leases is in the journal before
-     * it is welcome: it asks for none before that.
+     * Readmits a server with its current incarnation. Its lease settings are stored before it is
+     * notified of the admission, and it requests no lease until then.
      */
     static Decision<ServerEvent, ServerAction> readmit(Live state, Instant at, ServerInput.Join join) {
         var events = changeEvents(state, at, join);
@@ -62,11 +65,13 @@ final class ServerAdmission {
     }
 
     /**
-     * The node asks for an incarnation after {@code old}: only once nothing of the old one can run
-     * (safety.md 1). It has to name the one that it succeeds and to have cleaned up after it, after
-     * a reboot too: a join that comes a life late names an older one, or another boot, and proves
-     * nothing. A node that said it was clean is never welcomed to that incarnation again: whoever
-     * hears of it late would take the new life for ended.
+     * Grants the next incarnation, but only once no process of the previous incarnation can run
+     * (safety.md 1). The join request must refer to the previous incarnation and report it as
+     * cleaned up. A different boot ID is not sufficient, because a delayed request from an earlier
+     * boot also has one.
+     *
+     * <p>An incarnation that was reported as cleaned up is never admitted again. Otherwise a
+     * delayed copy of that report would make a running server appear to have stopped.
      */
     static Decision<ServerEvent, ServerAction> admitNextIncarnation(
             Instant at, Registered state, ServerInput.Join join, List<VmName> vms) {
@@ -75,7 +80,8 @@ final class ServerAdmission {
         boolean rebooted = !join.bootId().equals(previous.bootId());
         boolean refersToPrevious = join.lastIncarnation().equals(previous.incarnation());
         if (!refersToPrevious || !join.cleanedUp()) {
-            // One that names it and is live in the journal has another boot: it may not go on.
+            // The last argument makes the cleanup mandatory. A request that refers to the previous
+            // incarnation gets here only if that incarnation is fenced or belongs to another boot.
             return new Accepted<>(
                     List.of(),
                     List.of(

@@ -22,18 +22,22 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /**
- * What keeps a cluster calm: a server that flaps, or that somebody works on, gets no new VMs, and
- * nobody fences them all.
+ * Limits automatic action on servers, and handles the related operator requests. A server gets no
+ * new VMs while it is in maintenance or is quarantined after repeated failures. Fencing is
+ * suspended when most servers vanish together.
  */
 final class ServerDamping {
     private ServerDamping() {}
 
-    /** safety.md 16: when most vanished it is more likely us, or what they all depend on. */
+    /**
+     * Returns whether most servers vanished together. The likely cause is then a fault in this node
+     * or in shared equipment, such as a switch (safety.md 16).
+     */
     static boolean isMassFailure(ServerInput.Lost lost) {
         return lost.vanishedServers() >= 2 && lost.vanishedServers() * 2 > lost.totalServers();
     }
 
-    /** One more loss; the last that it takes puts the server into quarantine. */
+    /** Records a failure, and quarantines the server if that reaches the threshold. */
     static void recordFailure(
             FailureHistory failures, Instant at, List<ServerEvent> events, List<ServerAction> actions) {
         long failureNumber = failures.count() + 1;
@@ -50,7 +54,7 @@ final class ServerDamping {
     }
 
     /**
-     * In quarantine no loss ages: it ends by being up for long enough, or by an operator's word.
+     * Failures do not expire during quarantine, which only the cool-down or an operator can end.
      */
     static Decision<ServerEvent, ServerAction> onFailureExpired(Registered state, Instant at, long failureNumber) {
         return state.failures().quarantined() || !state.failures().recent().contains(failureNumber)
@@ -66,7 +70,8 @@ final class ServerDamping {
     }
 
     static Decision<ServerEvent, ServerAction> releaseFromQuarantine(Registered state, Instant at) {
-        // Else the next loss would put one into quarantine that was just said to be well.
+        // Also clear the failures of a server that is not quarantined yet. Otherwise a single
+        // failure could quarantine a server that the operator has just declared healthy.
         return state.failures().quarantined() || !state.failures().recent().isEmpty()
                 ? endQuarantine(at, "requested by an operator")
                 : new Ignored<>("no recent failures");
@@ -76,7 +81,8 @@ final class ServerDamping {
             Registered state, Instant at, ServerInput.MaintenanceRequest request) {
         var current = state.maintenance();
         return switch (request) {
-            // Whoever asks again to see how far it is does not take back what they asked for.
+            // An operator may repeat the request to check progress. That must not turn restartVms
+            // off again.
             case ServerInput.BeginMaintenance(var restartVms)
                     when current.isPresent() && (current.get().restartVms() || !restartVms) ->
                     new Ignored<>("already in maintenance mode");
@@ -90,10 +96,15 @@ final class ServerDamping {
     }
 
     /**
-     * A person's word counts for the life that they looked at, and not against what is seen. It is
-     * evidence and no proof: a wrong word costs that server its VMs, and never runs one twice. Said
-     * once more of a server whose lease was waited out, it is the proof that the lease is not: for
-     * halves of pairs, whose disks nobody else has, so that none starts before its server is back.
+     * Validates an operator's confirmation that a server is powered off. The confirmation must
+     * refer to the current incarnation (generation) of the server, and the server must not be
+     * responding.
+     *
+     * <p>The first confirmation only starts fencing, so a mistake stops that server's VMs but never
+     * makes a VM run twice. A second confirmation, after the server's lease has expired, counts as
+     * proof. A lockstep VM needs that proof, because it can keep running without a lease. Even with
+     * the proof, it starts only when one of its two servers returns, because no other server has
+     * its disks.
      */
     static Decision<ServerEvent, ServerAction> onConfirmOff(
             Registered state,
@@ -131,7 +142,10 @@ final class ServerDamping {
         return new Accepted<>(List.of(new QuarantineEnded(at, reason)), List.of());
     }
 
-    /** Timers that a new process starts afresh, so that a quarantine lasts rather longer. */
+    /**
+     * Returns the timers to set after a restart. They start from zero, which can only lengthen a
+     * quarantine.
+     */
     static List<ServerAction> pendingTimers(Registered state) {
         if (!state.failures().quarantined()) {
             return state.failures().recent().stream()

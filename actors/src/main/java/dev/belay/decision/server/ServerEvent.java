@@ -18,7 +18,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 
-/** What happened to one server, as stored for ever. */
+/** A change to one server's {@link ServerState}. These events are stored permanently. */
 public sealed interface ServerEvent extends JournalEvent {
     record ServerAdmitted(Instant at, Server server) implements ServerEvent, GuardedEvent {
         @Override
@@ -27,18 +27,17 @@ public sealed interface ServerEvent extends JournalEvent {
         }
     }
 
-    /** It asks for leases of these terms from here on, longer ones than were known of. */
+    /** The server now requests longer leases than previously recorded. */
     @WireName("TermsTold") record LeaseTermsReported(Instant at, LeaseTerms terms) implements ServerEvent {}
 
     record MemoryChanged(Instant at, int memoryMiB) implements ServerEvent {}
 
-    /** What it runs VMs with, told by its node: for the first time in this life, or anew. */
+    /** The server reported its QEMU installation, either after being admitted or after a change. */
     @WireName("QemuTold") record QemuReported(Instant at, QemuInfo qemu) implements ServerEvent {}
 
     /**
-     * One of its parts got worse or better, or is new or gone.
-     *
-     * @param components all that are known of from here on
+     * A hardware component was added, was removed or changed its health.
+     * @param components the complete new list
      */
     record ComponentsChanged(Instant at, List<Component> components) implements ServerEvent {
         public ComponentsChanged {
@@ -47,9 +46,8 @@ public sealed interface ServerEvent extends JournalEvent {
     }
 
     /**
-     * It lacks something to start a VM that it may have to take, or has it again.
-     *
-     * @param missingPrerequisites all that it lacks from here on, by VM
+     * The server's report of which VMs it cannot start, and why, has changed.
+     * @param missingPrerequisites the complete new report
      */
     @WireName("LacksChanged") record MissingPrerequisitesChanged(Instant at, @WireName("lacks") Map<VmName, String> missingPrerequisites) implements ServerEvent {
         public MissingPrerequisitesChanged {
@@ -63,10 +61,10 @@ public sealed interface ServerEvent extends JournalEvent {
     record MemoryReleased(Instant at, VmName vm) implements ServerEvent {}
 
     /**
-     * It does not answer: no right and no lease for it, while its last one is waited out. Nothing
-     * has been given away yet.
-     *
-     * @param suspicionId no other doubt about this server has it
+     * The server stopped responding. The cluster waits for the server's lease (its permission to
+     * run VMs) to expire, and grants it no new lease or VM meanwhile. None of its VMs has been
+     * reassigned yet.
+     * @param suspicionId distinguishes this event from earlier ones for the same server
      */
     @WireName("ServerDoubted") record ServerSuspected(
             Instant at,
@@ -85,7 +83,7 @@ public sealed interface ServerEvent extends JournalEvent {
         }
     }
 
-    /** It goes on as before. */
+    /** The server is no longer suspect and continues normally. */
     @WireName("DoubtEnded") record SuspicionCleared(Instant at, ServerName name, Incarnation incarnation, @WireName("why") String reason)
             implements ServerEvent, GuardedEvent {
         @Override
@@ -109,31 +107,31 @@ public sealed interface ServerEvent extends JournalEvent {
 
     record FenceAgentFailed(Instant at, String detail) implements ServerEvent {}
 
-    /** It was lost, the {@code failureNumber}th time in its life. */
+    /** The server failed. Its failures are numbered from 1. */
     @WireName("LossCounted") record FailureCounted(Instant at, @WireName("number") long failureNumber) implements ServerEvent {}
 
-    /** That loss is so long ago that it does not count any more. */
+    /** A failure has become too old to count toward quarantine. */
     @WireName("LossForgotten") record FailureForgotten(Instant at, @WireName("number") long failureNumber) implements ServerEvent {}
 
-    /** It gets no new VMs from here on. */
+    /** The server has failed too often, and is avoided for new VMs. */
     record QuarantineBegan(Instant at, @WireName("losses") int failures) implements ServerEvent {}
 
     record QuarantineEnded(Instant at, @WireName("why") String reason) implements ServerEvent {}
 
-    /** It does not answer, and is not fenced because {@code vanishedServers} of {@code totalServers} do not. */
+    /** The server is unresponsive, but is not fenced because most servers vanished together. */
     @WireName("FreezeBegan") record FencingSuspended(Instant at, @WireName("vanished") int vanishedServers, @WireName("before") int totalServers) implements ServerEvent {}
 
-    /** It answers again. */
+    /** The server responds again. */
     @WireName("FreezeEnded") record FencingSuspensionEnded(Instant at) implements ServerEvent {}
 
-    /** It is to be empty, and gets no new VMs from here on. */
+    /** The server must be evacuated and gets no new VMs. */
     record MaintenanceBegan(Instant at, boolean restartVms) implements ServerEvent {}
 
     record MaintenanceEnded(Instant at) implements ServerEvent {}
 
     /**
-     * It was heard in the same life after its fence agent had confirmed that it is off: the agent's
-     * word is worth nothing, and its lease is waited out.
+     * The server responded after it had been confirmed as powered off. The confirmation is void, so
+     * the cluster waits for the lease to expire instead.
      */
     @WireName("ProofVoided") record FencingProofVoided(Instant at, Incarnation incarnation, @WireName("why") String reason) implements ServerEvent {}
 

@@ -37,15 +37,16 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 
-/** How events make a server's state: live and at replay the same, free of rules. */
+/** Applies events to a {@link ServerState}, in the same way for new events and during replay. */
 public final class ServerEventApplier {
     public static final ServerState INITIAL_STATE = new Unknown();
 
     private ServerEventApplier() {}
 
     /**
-     * Exhaustive over events and free of rules. An event that does not fit means that a stored
-     * history is damaged.
+     * Applies an event. All validation takes place before events are stored.
+     * @throws IllegalStateException if the event does not match the state, which means that the
+     * stored history is corrupt
      */
     public static ServerState apply(ServerState state, ServerEvent event) {
         return switch (event) {
@@ -103,7 +104,8 @@ public final class ServerEventApplier {
             case FencingProved(_, _, var proof) ->
                     switch (state) {
                         case Fencing fencing -> toFenced(fencing, proof);
-                        // A later, better proof than the one that was enough.
+                        // The server is already fenced, but stronger evidence replaces the earlier
+                        // proof.
                         case Fenced fenced -> toFenced(fenced, proof);
                         case Live _, Suspect _, Unknown _ -> throw corruptHistoryError(state, event);
                     };
@@ -145,7 +147,7 @@ public final class ServerEventApplier {
         };
     }
 
-    /** Of one that is live, in doubt or not. */
+    /** Updates the {@code Live} state, which may be wrapped in {@code Suspect}. */
     private static ServerState updateLive(
             ServerState state, ServerEvent event, UnaryOperator<Live> change) {
         return state instanceof Suspect suspect

@@ -13,44 +13,44 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** What a server's entity is told. */
+/**
+ * An input to a server's entity, the cluster-wide actor that admits the server, fences it and
+ * reserves its memory. Most inputs include an {@link Incarnation} (the server's generation number),
+ * so that stale inputs can be detected.
+ */
 public sealed interface ServerInput {
-    /** An operator's wish. */
+    /** A request from an operator. */
     sealed interface Request extends ServerInput {}
 
-    /** Give it new VMs again although it was lost so often. */
+    /** Lets the server receive new VMs again despite its repeated failures. */
     record EndQuarantine() implements Request {}
 
-    /** What an operator wants of the VMs on it while they work on it. */
     sealed interface MaintenanceRequest extends Request {}
 
     /**
-     * Its VMs shall leave it, and no new ones come.
-     *
-     * @param restartVms also those that cannot do so while they run
+     * Evacuates the server and keeps new VMs away from it.
+     * @param restartVms whether to restart VMs elsewhere if they cannot migrate live
      */
     record BeginMaintenance(boolean restartVms) implements MaintenanceRequest {}
 
-    /** It may have VMs again. */
     record EndMaintenance() implements MaintenanceRequest {}
 
     /**
-     * A person says that the server is off and runs nothing, and is trusted.
-     *
-     * @param incarnation the one that they looked at
-     * @param responding whether it answers a node of the cluster, which would prove them wrong
+     * An operator confirms that the server is powered off. The confirmation is trusted as proof.
+     * @param incarnation the incarnation that the operator checked
+     * @param responding whether any node can still reach the server, in which case the confirmation
+     * is wrong
      */
     record ConfirmOff(Incarnation incarnation, @WireName("answers") boolean responding) implements Request {}
 
     /**
-     * The server's node asks to be admitted, and asks again now and then.
-     *
-     * @param lastIncarnation the newest incarnation that it knows to have had, in this boot or an earlier
-     *     one
-     * @param cleanedUp it has just killed everything that older incarnations may have left and closed
-     *     their exports
-     * @param terms of the leases that this process of the node asks for
-     * @param qemu empty: it has not looked yet
+     * The server's request to be admitted, which it repeats periodically.
+     * @param lastIncarnation the newest incarnation that the server has recorded, in this boot or
+     * an earlier boot
+     * @param cleanedUp whether the server has just killed all processes of older incarnations and
+     * closed their disk exports
+     * @param terms the lease settings of the current node process
+     * @param qemu empty if the server has not probed its QEMU yet
      */
     record Join(
             String bootId,
@@ -62,15 +62,13 @@ public sealed interface ServerInput {
             implements ServerInput {}
 
     /**
-     * The server does not answer.
-     *
-     * @param vanishedServers how many servers vanished at about the same time and have not been back for
-     *     long, this one among them
-     * @param totalServers how many there were before that
-     * @param armed whether Belay may move VMs by itself now
-     * @param fencingFutile whether to fence it would help nobody: see {@link UnreachablePairs}
-     * @param mode what its silence asks for
-     * @param suspicionId a number that no doubt about this server has had yet
+     * The server is not responding.
+     * @param vanishedServers how many servers, including this one, vanished at about the same time.
+     * Servers that have only just returned still count
+     * @param totalServers how many servers there were before they vanished
+     * @param armed whether automatic failover is enabled
+     * @param fencingFutile true if no VM would benefit from fencing, see {@link UnreachablePairs}
+     * @param suspicionId a new, unique ID to use if the server is now marked as suspect
      */
     record Lost(
             Incarnation incarnation,
@@ -87,45 +85,54 @@ public sealed interface ServerInput {
         }
     }
 
-    /** How soon a server that does not answer is fenced, and whether its fence agent is called. */
+    /** When an unresponsive server is fenced, and whether its fence agent is called. */
     enum FencingMode {
-        /** It may be back in a moment: when its lease has been waited out. */
+        /**
+         * Fence only after the server's lease (its permission to run VMs) has expired, because the
+         * server may return shortly.
+         */
         AFTER_LEASE_EXPIRY,
-        /** As above; but some of what it runs does not live by its lease (safety.md 14). */
+        /**
+         * Fence after the lease has expired, and also call the fence agent. The server has lockstep
+         * VMs, which can keep running without a lease (safety.md 14).
+         */
         POWER_OFF_AFTER_LEASE_EXPIRY,
-        /** Its process is dead, or an operator wants no longer silence to be borne. */
+        /**
+         * Fence immediately, because the node process is dead or the configured silence limit was
+         * exceeded.
+         */
         AT_ONCE
     }
 
-    /** This incarnation answers the node that decides about it. */
+    /** The incarnation responded to the node that runs this entity. */
     record Responded(Incarnation incarnation) implements ServerInput {}
 
     /**
-     * The longest lease that this incarnation can hold has run out, with margin, on the waiter's
-     * own clock.
-     *
-     * @param suspicionId as of {@link ServerAction.AwaitLeaseExpiry}
-     * @param latestObservation what was seen of the server a moment ago; empty: it is not lost any more
+     * Every lease of this incarnation has expired. The waiting node measured this on its own clock,
+     * with a safety margin.
+     * @param suspicionId copied from {@link ServerAction.AwaitLeaseExpiry}
+     * @param latestObservation empty if the server no longer counts as lost
      */
     record LeaseExpired(Incarnation incarnation, long suspicionId, String detail, Optional<Lost> latestObservation)
             implements ServerInput {}
 
-    /** From the server's node: its system shuts down, and nothing of this incarnation runs. */
+    /** The server is shutting down, and no process of this incarnation is running any more. */
     record SignedOff(Incarnation incarnation) implements ServerInput {}
 
-    /** The fence agent ended. {@code poweredOff}: it switched the server off and confirmed that. */
+    /**
+     * The fence agent exited.
+     * @param poweredOff whether the agent cut the power and then verified that the server is off
+     */
     record FenceAgentFinished(Incarnation incarnation, boolean poweredOff, String detail)
             implements ServerInput {}
 
-    /** The loss of this number was a window ago, on the waiter's own clock. */
+    /** A failure has become too old to count toward quarantine. */
     record FailureExpired(long failureNumber) implements ServerInput {}
 
-    /** This incarnation has been up for the whole cool-down, on the waiter's own clock. */
+    /** This incarnation has stayed up for the quarantine's whole cool-down period. */
     record CooledDown(Incarnation incarnation) implements ServerInput {}
 
-    /**
-     * From the server's node: how its parts are now, all of them. It says so again now and then.
-     */
+    /** The server's periodic report of the health of all its hardware components. */
     record ComponentsReported(Incarnation incarnation, List<Component> components)
             implements ServerInput {
         public ComponentsReported {
@@ -134,8 +141,8 @@ public sealed interface ServerInput {
     }
 
     /**
-     * From the server's node: what it lacks to start VMs that it may have to take, by VM; those
-     * that it could start now are left out. It says so again now and then.
+     * The server's periodic report of the VMs that it would be unable to start, each with its
+     * missing prerequisite.
      */
     record MissingPrerequisitesReported(Incarnation incarnation, @WireName("lacks") Map<VmName, String> missingPrerequisites) implements ServerInput {
         public MissingPrerequisitesReported {
@@ -143,15 +150,18 @@ public sealed interface ServerInput {
         }
     }
 
-    /** What a VM's entity wants. They come in crowds when a server dies. */
+    /** A request from a VM's entity. These requests arrive in bursts when another server fails. */
     sealed interface VmRequest extends ServerInput {}
 
-    /** A VM wants memory here for its replica at {@code epoch}. */
+    /** Reserves memory on this server for the VM's replica of the given epoch. */
     record Reserve(VmName vm, Epoch epoch, int memoryMiB) implements VmRequest {}
 
-    /** The VM does not run here any more, at least not with an epoch up to this one. */
+    /** Releases the VM's reservation, unless it belongs to an epoch after {@code upTo}. */
     record Release(VmName vm, Epoch upTo) implements VmRequest {}
 
-    /** A VM that has its right here asks how that incarnation stands. */
+    /**
+     * Asks whether the incarnation that runs the VM is still live, is being fenced or has been
+     * fenced.
+     */
     record QueryIncarnationStatus(VmName vm, Incarnation incarnation) implements VmRequest {}
 }

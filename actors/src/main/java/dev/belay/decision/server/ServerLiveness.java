@@ -10,18 +10,20 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * One node's observations of a server, and the verdict on whether that server has failed. This is
- * evidence, not proof: a firewall that rejects connections looks like a dead process. The verdict
- * allows fencing, but the server's VMs count as stopped only once there is a {@link FencingProof}.
- *
+ * One node's observations of a server, and the verdict on whether that server has failed. The
+ * observations are heartbeats and connection probes. They are evidence, not proof: a firewall that
+ * rejects connections looks like a dead process. The verdict allows fencing, but the server's VMs
+ * count as stopped only once there is a {@link FencingProof}.
  * @param everUp whether this node has seen the server as a cluster member
- * @param missingSince when its heartbeats stopped or it left the cluster; empty while heartbeats arrive
- * @param respondingAgainAt when the missing server's process first responded again after an outage. It is alive
- *     and rejoining, but may be in a crash loop
- * @param lastStableAt the last time the missing server's process had been responding for a long stretch.
- *     Such a process exits in order to rejoin, and its successor needs time to start
+ * @param missingSince when the server's heartbeats stopped or it left the cluster; empty while
+ * heartbeats arrive
+ * @param respondingAgainAt when the missing server's node process first answered a probe again. The
+ * process is rejoining, but may be in a crash loop
+ * @param lastStableAt the last time that the missing server's node process answered a probe after
+ * at least {@link #MIN_STABLE_UPTIME}. The process may restart in order to rejoin, so timeouts
+ * count from this time
  * @param nodeProbes the latest probes of the node process
- * @param watchdogProbes the latest probes of the server's VM watchdogs
+ * @param watchdogProbes the latest probes of the watchdog processes that supervise the server's VMs
  * @param lastOutage the most recent outage that has ended
  */
 public record ServerLiveness(
@@ -54,10 +56,7 @@ public record ServerLiveness(
         SILENT
     }
 
-    /**
-     * @param monotonic the observer's monotonic time
-     * @param wallClock the same moment in wall-clock time, for display only
-     */
+    /** A point in time on the observer's clocks. The wall-clock time is for display only. */
     public record Moment(Duration monotonic, Instant wallClock) {}
 
     /** Consecutive probes with the same result. */
@@ -66,7 +65,7 @@ public record ServerLiveness(
             return next == result ? new ProbeStreak(result, startedAt, count + 1) : new ProbeStreak(next, now, 1);
         }
 
-        /** Whether a second probe has confirmed the result. */
+        /** Returns whether at least two consecutive probes had the expected result. */
         boolean isConfirmed(ConnectResult expected) {
             return result == expected && count >= 2;
         }
@@ -75,8 +74,8 @@ public record ServerLiveness(
     /** An outage, in the observer's monotonic time. */
     public record Outage(Duration since, Duration until) {
         /**
-         * Whether this outage overlapped another server's, and ended so recently that the other
-         * server may also be about to return.
+         * Returns whether this outage overlapped another server's, and ended so recently that the
+         * other server may also be about to return.
          */
         private boolean coincidesWith(Duration otherLostAt, Duration now, Duration window) {
             var duration = until.minus(since);
@@ -86,9 +85,10 @@ public record ServerLiveness(
     }
 
     /**
-     * @param silent how long to wait for an unresponsive server after the failure detector fires
-     * @param refused how long to tolerate refused connections while VMs may still be running, since
-     *     a supervisor may restart the node process
+     * The timeouts after which a server is declared lost.
+     * @param silent how long probes may time out after the heartbeats have stopped
+     * @param refused how long connections may be refused while VMs may still be running. This gives
+     * a supervisor time to restart the node process
      * @param absent how long a server may stay out of the cluster without a sign of life
      */
     public record Timeouts(Duration silent, Duration refused, Duration absent) {}
@@ -98,13 +98,10 @@ public record ServerLiveness(
 
         record Wait(String reason) implements Verdict {}
 
-        /**
-         * @param isProcessDead whether the node process is dead, meaning that connections are refused
-         */
+        /** The server has failed. Its node process counts as dead if connections are refused. */
         record Lost(String reason, boolean isProcessDead) implements Verdict {}
     }
 
-    /** The initial state, with no observations. */
     public static ServerLiveness initial(Moment now) {
         var noProbes = new ProbeStreak(ConnectResult.SILENT, now, 0);
         return new ServerLiveness(
@@ -117,14 +114,15 @@ public record ServerLiveness(
                 Optional.empty());
     }
 
-    /** A previous coordinator saw the server fail, so its successor need not have seen it up. */
+    /**
+     * Marks the server as having been up. This is needed if the server failed before this node took
+     * over its monitoring.
+     */
     public ServerLiveness withEverUp() {
         return new ServerLiveness(true, missingSince, respondingAgainAt, lastStableAt, nodeProbes, watchdogProbes, lastOutage);
     }
 
-    /**
-     * @param areArriving whether the server is a cluster member and its heartbeats are arriving
-     */
+    /** Records whether the server is a cluster member whose heartbeats are arriving. */
     public ServerLiveness withHeartbeatStatus(boolean areArriving, Moment now) {
         return areArriving
                 ? new ServerLiveness(
@@ -165,9 +163,9 @@ public record ServerLiveness(
     }
 
     /**
-     * Whether a missing server's process has been responding for a long stretch. This stops
-     * counting after {@link #REJOIN_TIMEOUT}, so a server that never joins is eventually declared
-     * failed.
+     * Returns whether a missing server's process has been responding for {@link
+     * #MIN_STABLE_UPTIME}. The result is always false after {@link #REJOIN_TIMEOUT}, so a server
+     * that never joins is eventually declared lost.
      */
     private boolean isStable(Duration now) {
         return nodeProbes.result() == ConnectResult.ANSWERED
@@ -175,7 +173,7 @@ public record ServerLiveness(
                 && missingSince.filter(start -> !hasElapsed(now, start.monotonic(), REJOIN_TIMEOUT)).isPresent();
     }
 
-    /** The most recent outage, including the current one if it has just ended. */
+    /** Returns the most recent outage, including the current one if it has just ended. */
     private Optional<Outage> latestOutage(Duration now) {
         return missingSince.filter(_ -> respondingAgainAt.isPresent() || nodeProbes.result() != ConnectResult.ANSWERED)
                 .map(start -> new Outage(start.monotonic(), respondingAgainAt.orElse(now)))
@@ -183,7 +181,9 @@ public record ServerLiveness(
     }
 
     /**
-     * @param hasVms whether the cluster log lists VMs on the server; without any, there is no hurry
+     * Decides whether the server has failed.
+     * @param hasVms whether the journal lists VMs on the server. Without VMs, the verdict is not
+     * urgent.
      */
     public Verdict evaluate(Duration now, boolean hasVms, Timeouts timeouts) {
         if (everUp && hasVms && haveAllProcessesExited()) {
@@ -196,7 +196,8 @@ public record ServerLiveness(
         var lastSignOfLife = max(respondingAgainAt.orElse(missingStart), lastStableAt.orElse(missingStart));
         var streakStart = max(missingStart, nodeProbes.startedAt().monotonic());
         return switch (nodeProbes.result()) {
-            // Its VMs still have a lease. WithoutLease detects a server without one sooner.
+            // The long timeout assumes that the server is still renewing its lease, so that its VMs
+            // keep running. Otherwise MissingLeaseDetector reports the server sooner.
             case ANSWERED ->
                     verdict(
                             hasElapsed(now, streakStart, REJOIN_TIMEOUT),
@@ -227,7 +228,8 @@ public record ServerLiveness(
     }
 
     /**
-     * When this server started counting as unresponsive (safety.md 16), or empty if it does not.
+     * Returns when the server became unresponsive, or empty if it responds. The time is used to
+     * detect that most servers vanished together (safety.md 16).
      */
     public Optional<Duration> unresponsiveSince() {
         if (missingSince.isPresent() && nodeProbes.result() != ConnectResult.ANSWERED) {
@@ -237,11 +239,9 @@ public record ServerLiveness(
     }
 
     /**
-     * Whether this server disappeared at about the same time as another that is still down. A
-     * server that has just returned also counts, because servers do not all reconnect at the same
-     * moment after a network failure.
-     *
-     * @param otherLostAt when the other server stopped responding
+     * Returns whether this server vanished at about the same time as another server that is still
+     * down. The result can be true even if this server has just returned, because servers reconnect
+     * at different times after a network failure.
      * @param window the maximum gap between their disappearances, and between their returns
      */
     boolean vanishedWith(Duration otherLostAt, Duration now, Duration window) {
@@ -252,7 +252,6 @@ public record ServerLiveness(
                 .isPresent();
     }
 
-    /** Whether the node process and everything it started are gone. */
     private boolean haveAllProcessesExited() {
         return nodeProbes.isConfirmed(ConnectResult.REFUSED) && watchdogProbes.isConfirmed(ConnectResult.REFUSED);
     }
@@ -265,7 +264,10 @@ public record ServerLiveness(
         return a.compareTo(b) > 0 ? a : b;
     }
 
-    /** How long the server has been silent. Probes notice this before the failure detector. */
+    /**
+     * Returns how long the server has been silent. This is measured from the first unanswered
+     * probe, because probes detect silence sooner than heartbeats do.
+     */
     public Duration silenceDuration(Duration now) {
         return missingSince.isPresent() && nodeProbes.result() == ConnectResult.SILENT
                 ? now.minus(nodeProbes.startedAt().monotonic())

@@ -15,7 +15,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 
-/** Memory that a live server keeps for VMs. */
+/** Reserves and releases a live server's memory for VMs. */
 final class ServerReservations {
     private ServerReservations() {}
 
@@ -70,8 +70,9 @@ final class ServerReservations {
     }
 
     /**
-     * You are in. With it each VM hears again what is kept for it here: a release that was lost
-     * would otherwise keep the memory for ever.
+     * Notifies the server of its admission, and reminds each VM of its reservation. A VM then
+     * releases any reservation that it no longer needs, so a lost release message does not leak
+     * memory.
      */
     static List<ServerAction> admissionActions(Live state) {
         var server = state.server();
@@ -90,7 +91,7 @@ final class ServerReservations {
         return actions;
     }
 
-    /** In a fixed order, so that the same input always gives the same decision. */
+    /** Returns the VMs sorted by name, so that decisions are deterministic. */
     static List<VmName> reservedVms(Live state) {
         return state.reservations().keySet().stream()
                 .sorted(Comparator.comparing(VmName::value))

@@ -15,18 +15,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** What the journal knows of one server. */
+/** The state of one server, as recorded in the journal. */
 public sealed interface ServerState {
-    /** Never admitted. */
+    /** The server has never been admitted. */
     record Unknown() implements ServerState {}
 
-    /** Admitted at least once. */
+    /** The server has been admitted at least once. */
     sealed interface Registered extends ServerState {
         Server server();
 
         FailureHistory failures();
 
-        /** It is to be empty, and gets no new VMs. */
+        /**
+         * Returns the maintenance request, which is present while the server must be kept free of
+         * VMs.
+         */
         Optional<Maintenance> maintenance();
 
         Registered with(FailureHistory failures);
@@ -35,13 +38,14 @@ public sealed interface ServerState {
     }
 
     /**
-     * Admitted: its lease is renewed, VMs may be placed on it.
-     *
-     * @param fencingSuspension it does not answer, and is not fenced because most servers do not
-     * @param qemu what it runs VMs with; empty: its node has not told yet
-     * @param components how its parts are, as its node told last; empty: it has not told yet
-     * @param missingPrerequisites what keeps it from starting VMs that it may have to take, as its node told last.
-     *     Those that it could start now are left out
+     * The server is admitted. Its lease (its permission to run VMs) is renewed, and VMs may be
+     * placed on it.
+     * @param fencingSuspension present if the server is unresponsive but not fenced, because most
+     * servers are unresponsive
+     * @param qemu empty until the server has reported it
+     * @param components the last reported hardware health, or empty before the first report
+     * @param missingPrerequisites the VMs that the server would be unable to start, each with the
+     * reported reason
      */
     record Live(
             Server server,
@@ -59,7 +63,6 @@ public sealed interface ServerState {
             missingPrerequisites = Map.copyOf(missingPrerequisites);
         }
 
-        /** Nothing is known that it lacks. */
         public Live(
                 Server server,
                 Map<VmName, Reservation> reservations,
@@ -71,7 +74,6 @@ public sealed interface ServerState {
             this(server, reservations, failures, fencingSuspension, maintenance, qemu, components, Map.of());
         }
 
-        /** In use. */
         public Live(
                 Server server,
                 Map<VmName, Reservation> reservations,
@@ -143,11 +145,9 @@ public sealed interface ServerState {
     }
 
     /**
-     * It does not answer, and its lease is waited out. If it is heard before that is over, it is as
-     * live as before; so nothing that it has was given away yet.
-     *
-     * @param live as it was, and will be if it is heard
-     * @param suspicionId of this doubt
+     * The server is unresponsive, and the cluster is waiting for its lease to expire. None of its
+     * VMs has been reassigned, because the server may still respond in time.
+     * @param live the state to return to if the server responds
      */
     record Suspect(Live live, @WireName("number") long suspicionId, List<Evidence> evidence) implements Registered {
         public Suspect {
@@ -184,7 +184,7 @@ public sealed interface ServerState {
         }
     }
 
-    /** What it has, if it is admitted and not fenced. */
+    /** Returns the {@link Live} state, unwrapping it from {@link Suspect} if necessary. */
     static Optional<Live> live(ServerState state) {
         return switch (state) {
             case Live live -> Optional.of(live);
@@ -193,7 +193,7 @@ public sealed interface ServerState {
         };
     }
 
-    /** Renewals are refused from here on; whether it still runs anything is not known yet. */
+    /** Lease renewals are refused, but the server may still be running VMs. */
     record Fencing(
             Server server,
             List<VmName> vms,
@@ -207,7 +207,6 @@ public sealed interface ServerState {
             evidence = List.copyOf(evidence);
         }
 
-        /** In use when it was lost. */
         public Fencing(
                 Server server,
                 List<VmName> vms,
@@ -232,10 +231,9 @@ public sealed interface ServerState {
         }
     }
 
-    /** Nothing of this incarnation runs any more, and it is known why. */
+    /** There is proof that the server has stopped running VMs. */
     record Fenced(Server server, FencingProof proof, @WireName("losses") FailureHistory failures, Optional<Maintenance> maintenance)
             implements Registered {
-        /** In use when it was lost. */
         public Fenced(Server server, FencingProof proof, FailureHistory failures) {
             this(server, proof, failures, Optional.empty());
         }
@@ -251,25 +249,21 @@ public sealed interface ServerState {
         }
     }
 
-    /**
-     * So many servers vanished at about the same time that none is fenced (safety.md 16).
-     *
-     * @param totalServers how many there were before
-     */
+    /** So many servers vanished at about the same time that none is fenced (safety.md 16). */
     record FencingSuspension(@WireName("vanished") int vanishedServers, @WireName("before") int totalServers) {}
 
     /**
-     * An operator wants the server empty, until they say otherwise.
-     *
-     * @param restartVms those that cannot move while they run are stopped and started elsewhere
+     * An operator's request to keep the server free of VMs until further notice.
+     * @param restartVms whether VMs that cannot migrate live are stopped and started elsewhere
      */
     record Maintenance(Instant since, boolean restartVms) {}
 
     /**
-     * @param bootId of the one boot of one machine that lives as this incarnation
-     * @param memoryMiB for guests
-     * @param terms the longest that any of its leases may have been asked for with; empty: it was
-     *     admitted by a version that did not say
+     * One incarnation (generation) of a server.
+     * @param bootId the kernel's boot ID. The incarnation is valid only during that boot
+     * @param memoryMiB the memory available to guests
+     * @param terms the settings of the longest lease that the incarnation may have held, or empty
+     * if an older Belay version did not record them
      */
     record Server(
             ServerName name,
@@ -278,12 +272,17 @@ public sealed interface ServerState {
             int memoryMiB,
             Optional<LeaseTerms> terms) {
 
-        /** Whether a process of this boot, whose leases have these terms, may live as it. */
+        /**
+         * Returns whether a node process with this boot ID and these lease settings may use this
+         * incarnation.
+         */
         public boolean admits(String nodeBootId, LeaseTerms nodeTerms) {
             return bootId.equals(nodeBootId) && covers(nodeTerms);
         }
 
-        /** Whether it is waited for long enough when its leases have these terms. */
+        /**
+         * Returns whether the recorded wait for lease expiry is long enough for the given settings.
+         */
         boolean covers(LeaseTerms nodeTerms) {
             return terms.filter(recorded -> recorded.expiryWait().compareTo(nodeTerms.expiryWait()) >= 0)
                     .isPresent();

@@ -28,26 +28,25 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Pure state machine for one server's lifecycle.
+ * The pure state machine for one server's lifecycle.
  *
  * <pre>
- *                    +----Heard---- Doubted -------------LeaseWaited--------------+
- *                    v               ^   |                                        v
- *  Unknown --Join--> Live --Lost-----+   +--dead--> Fencing --LeaseWaited------> Fenced
- *                    ^ ^ |                          ^    |    AgentAnswered(off)  |
- *                    | | +--Lost, dead--------------+    |                        |
- *                    | +-- Join, cleaned -----------------------------------------+
- *                    +---- Join, cleaned (Live, Doubted, Fencing too), one incarnation up
- *  Fenced --Join of the incarnation that an agent saw off--> Fencing
+ *  Unknown --Join--> Live --Lost--> Suspect --LeaseExpired--> Fenced
+ *  Suspect --Responded--> Live
+ *  Live, Suspect --Lost (AT_ONCE)--> Fencing
+ *  Fencing --LeaseExpired, or powered off by the fence agent--> Fenced
+ *  Fenced --Join of an incarnation that was confirmed off--> Fencing
+ *  Live, Suspect, Fencing, Fenced --Join after cleanup--> Live (next incarnation)
  * </pre>
  *
- * <p>Invariant: a new incarnation starts only after everything that the previous one ran is known
- * to have stopped.
+ * <p>An incarnation is the server's generation number. A new incarnation starts only after
+ * everything that the previous incarnation ran is known to have stopped.
  */
 public final class ServerStateMachine {
     private ServerStateMachine() {}
 
     /**
+     * Decides how to handle an input.
      * @param at wall-clock time, stored with the events but never used in decisions
      */
     public static Decision<ServerEvent, ServerAction> decide(
@@ -64,8 +63,7 @@ public final class ServerStateMachine {
     private static Decision<ServerEvent, ServerAction> whenUnknown(
             ServerName name, Instant at, ServerInput input) {
         return switch (input) {
-            // A node that is new to the cluster log may have leftover instances, so it must clean
-            // up first.
+            // An unknown server may still have leftover VM processes, so it must clean up first.
             case ServerInput.Join join
                     when !join.cleanedUp() || !join.lastIncarnation().equals(Incarnation.NONE) ->
                     actionOnly(new ServerAction.RequestCleanup(name, Incarnation.NONE, true));
@@ -94,8 +92,9 @@ public final class ServerStateMachine {
             Live state, Instant at, ServerInput input) {
         var server = state.server();
         return switch (input) {
-            // A delayed join from the previous boot may have been granted this incarnation. It is
-            // valid only for that boot, so no process accepts it and it is replaced.
+            // The boot ID must match. If it differs, this incarnation may have been granted to a
+            // delayed join request from the previous boot. No process would use it, so the next
+            // case issues a new incarnation.
             case ServerInput.Join join
                     when join.lastIncarnation().equals(server.incarnation())
                             && join.bootId().equals(server.bootId())
@@ -105,7 +104,8 @@ public final class ServerStateMachine {
                     ServerAdmission.admitNextIncarnation(at, state, join, ServerReservations.reservedVms(state));
             case ServerInput.Lost lost when !lost.incarnation().equals(server.incarnation()) ->
                     ignored("not about the current incarnation " + server.incarnation());
-            // The server may return before its lease expires, and failover has to wait anyway.
+            // While automatic failover is disarmed, the server is not fenced: it may return before
+            // its lease expires, and its VMs could not fail over anyway.
             case ServerInput.Lost lost when !lost.armed() ->
                     ignored("not fenced because automatic failover is disarmed");
             case ServerInput.Lost lost when ServerDamping.isMassFailure(lost) ->
@@ -172,7 +172,10 @@ public final class ServerStateMachine {
         return new Accepted<>(events, actions);
     }
 
-    /** A clean shutdown has stopped all VMs, so it is not a failure and needs no lease wait. */
+    /**
+     * Handles an orderly shutdown. The server has stopped all its VMs, so no failure is counted,
+     * and there is no need to wait for its lease to expire.
+     */
     static Decision<ServerEvent, ServerAction> onSignedOff(
             Live state, Instant at, ServerInput.SignedOff signOff) {
         var server = state.server();
@@ -191,8 +194,8 @@ public final class ServerStateMachine {
     }
 
     /**
-     * Skips the fence agent for an evacuated server in maintenance mode: no VM is waiting for it,
-     * and the operator does not want it powered off.
+     * Calls the fence agent, unless the server is in maintenance and already evacuated. In that
+     * case no VM is waiting for the fencing, and the operator does not want the server powered off.
      */
     private static void addFenceAgentCall(List<ServerAction> actions, Registered state, List<VmName> vms) {
         if (state.maintenance().isEmpty() || !vms.isEmpty()) {
@@ -266,7 +269,8 @@ public final class ServerStateMachine {
             case ServerInput.Responded _ -> ignored("already fenced");
             case ServerInput.SignedOff _ -> ignored("already fenced");
             case ServerInput.LeaseExpired _ -> ignored("fencing already confirmed");
-            // Stronger than lease expiry, which proves nothing about an instance in lockstep.
+            // A confirmed power-off is stronger proof than lease expiry, because a lockstep VM can
+            // keep running without a lease.
             case ServerInput.FenceAgentFinished(var incarnation, var poweredOff, var detail)
                     when poweredOff
                             && incarnation.equals(server.incarnation())
@@ -309,9 +313,9 @@ public final class ServerStateMachine {
     }
 
     /**
-     * Whether a server that a fence agent or an operator confirmed as off has sent a message
-     * (safety.md 15). A long-delayed message looks the same, but only costs a lease wait, and only
-     * for VMs that have not restarted yet.
+     * Returns whether the join request comes from an incarnation that was confirmed as powered off
+     * (safety.md 15). The request may merely have been delayed. Voiding the proof is harmless even
+     * then: VMs that have not restarted yet just wait for the lease to expire.
      */
     private static boolean contradictsProof(Fenced state, ServerInput.Join join) {
         boolean wasConfirmedOff =
@@ -343,7 +347,8 @@ public final class ServerStateMachine {
     }
 
     /**
-     * @param status the report on the latest incarnation; empty while it is live
+     * Replies to a VM's query about an incarnation.
+     * @param status the report on the latest incarnation, or empty while it is live
      */
     static Decision<ServerEvent, ServerAction> replyWithStatus(
             Server server, Instant at, ServerInput.QueryIncarnationStatus query, Optional<VmInput> status) {
@@ -370,7 +375,7 @@ public final class ServerStateMachine {
         }
     }
 
-    /** The actions to resend after a restart, derived from the state alone. */
+    /** Returns the actions to resend after a restart, derived from the state alone. */
     public static List<ServerAction> pendingActions(ServerState state) {
         return switch (state) {
             case Unknown _ -> List.of();

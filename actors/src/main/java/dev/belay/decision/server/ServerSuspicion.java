@@ -16,12 +16,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Handles a suspect server: one that is not responding and whose lease has yet to expire. Its VMs
- * are not reassigned until then, so a server that responds in time simply continues, and a fenced
- * server has been silent for a full lease duration.
+ * Handles a suspect server. Such a server is not responding, but its lease (its permission to run
+ * VMs) has not expired yet. Its VMs are not reassigned before the expiry, so the server simply
+ * continues if it responds in time. Otherwise it is fenced.
  *
- * <p>Suspicions are numbered. The lease may have been renewed between two of them, so the wait for
- * the first proves nothing about the second (safety.md 13).
+ * <p>Each suspicion has its own ID. The lease may be renewed between two suspicions, so a wait that
+ * began during the first does not count for the second (safety.md 13).
  */
 final class ServerSuspicion {
     private ServerSuspicion() {}
@@ -42,7 +42,8 @@ final class ServerSuspicion {
     static Decision<ServerEvent, ServerAction> decide(Suspect state, Instant at, ServerInput input) {
         var server = state.server();
         return switch (input) {
-            // The join may have been delayed, and the server may have failed since.
+            // A join request does not clear the suspicion. The request may have been delayed, and
+            // the server may have failed since.
             case ServerInput.Join join when isRepeatedJoin(state, join) ->
                     new Ignored<>("the coordinator has not seen the server return");
             case ServerInput.Join join ->
@@ -116,7 +117,10 @@ final class ServerSuspicion {
         return new Accepted<>(events, actions);
     }
 
-    /** Ends the suspicion without fencing. The server finds out from its next lease renewal. */
+    /**
+     * Ends the suspicion without fencing. The server is not notified, but its next lease renewal
+     * succeeds.
+     */
     private static Decision<ServerEvent, ServerAction> skipFencing(
             Suspect state, Instant at, ServerInput.Lost lost) {
         return ServerDamping.isMassFailure(lost) && lost.armed()
@@ -133,8 +137,9 @@ final class ServerSuspicion {
     }
 
     /**
-     * Restarts the quarantine cool-down here, because the server keeps running and will not rejoin.
-     * A cool-down that expired during the suspicion was ignored.
+     * Restarts the quarantine's cool-down timer, because an expiry during the suspicion was
+     * ignored. Admission normally starts that timer, but this server keeps running without being
+     * admitted again.
      */
     private static List<ServerAction> coolDownActions(Suspect state, boolean quarantined) {
         return quarantined
@@ -146,7 +151,10 @@ final class ServerSuspicion {
         return new SuspicionCleared(at, state.server().name(), state.server().incarnation(), reason);
     }
 
-    /** No lease was granted during the wait, so fencing and its confirmation are one step. */
+    /**
+     * Fences the server and records the proof in one step. The lease has already expired, because
+     * it could not be renewed during the suspicion.
+     */
     private static Decision<ServerEvent, ServerAction> fence(
             Suspect state, Instant at, String detail, ServerInput.Lost observation) {
         var fencing = ServerStateMachine.startFencing(state.live(), at, observation.evidence());

@@ -12,27 +12,22 @@ import java.util.Map;
 
 /**
  * Limits how many VMs a server starts concurrently, and starts them in priority order. When many
- * arrive together, as after another server fails, the most important VM recovers as fast as if it
- * were the only one.
+ * VMs fail over together, the most important VM recovers as fast as if it were the only one.
  *
- * <p>A queued order is equivalent to one still in transit: nothing has started, and all checks run
- * when it is dequeued (safety.md 11). Losing an order, for example in a crash, is harmless because
- * the VM's entity resends it until it gets a reply.
- *
- * @param concurrency the number of concurrent starts
- * @param dispatched each VM's latest start, which occupies a slot until it finishes
- * @param waiting the queued orders, next one first
+ * <p>Queuing a command is as safe as a network delay: nothing has started, and all checks run when
+ * the command is dequeued (safety.md 11). Losing a command, for example in a crash, is harmless
+ * because the sender repeats it until it gets a reply.
+ * @param dispatched each VM's latest start, which occupies a slot until it finishes or the slot
+ * times out
+ * @param waiting the queued commands, in the order in which they will start
  */
 public record StartQueue(int concurrency, List<DispatchedStart> dispatched, List<StartReplica> waiting) {
     /**
-     * A start that takes longer is not CPU-bound but blocked, for example on a disk lock, and must
-     * not hold up the others.
+     * How long a start may occupy a slot. A slower start is probably blocked, for example on a disk
+     * lock, and must not hold up other starts.
      */
     static final Duration SLOT_TIMEOUT = Duration.ofSeconds(2);
 
-    /**
-     * @param slotExpiresAt when this start releases its slot
-     */
     public record DispatchedStart(RunRight runRight, int priority, Duration slotExpiresAt) {}
 
     public StartQueue {
@@ -45,8 +40,7 @@ public record StartQueue(int concurrency, List<DispatchedStart> dispatched, List
     }
 
     /**
-     * Handles a start order, which may be a duplicate.
-     *
+     * Handles a start command, which may be a duplicate.
      * @param now monotonic time
      */
     public Transition<StartQueue, StartReplica> enqueue(StartReplica command, Duration now) {
@@ -132,7 +126,7 @@ public record StartQueue(int concurrency, List<DispatchedStart> dispatched, List
         return command.spec().priority();
     }
 
-    /** The 1-based queue position of each waiting VM. */
+    /** Returns the 1-based queue position of each waiting VM. */
     public Map<VmName, Integer> positions() {
         var positions = new HashMap<VmName, Integer>();
         waiting.forEach(command -> positions.put(command.runRight().vm(), positions.size() + 1));

@@ -4,14 +4,13 @@ import dev.belay.decision.Component.Health;
 import java.util.Optional;
 
 /**
- * A bridge's way to the clients, as its server sees it now.
- *
- * @param health failed: nobody is heard through it. Degraded: the gateway is not, and it may be the
- *     gateway's fault
- * @param reason in words; empty when it is healthy
- * @param hasGuests guests are on this bridge, or were led away from it
- * @param gatewayReachable its gateway answers
- * @param failoverBlocker why no guest may be led around here, from this bridge or through it; in words
+ * The current state of the link that connects a server's bridge to the client network.
+ * @param health {@code FAILED} if no host is reachable through the link. {@code DEGRADED} if only
+ * the gateway is unreachable, because the gateway itself may be down
+ * @param reason a description of the problem, or empty if the link is healthy
+ * @param hasGuests whether guests are on this bridge, or were rerouted away from it
+ * @param failoverBlocker the reason why guest traffic cannot be rerouted from or through this
+ * bridge, if any
  */
 public record Uplink(
         String bridge,

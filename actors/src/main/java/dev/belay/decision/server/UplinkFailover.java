@@ -4,8 +4,9 @@ import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
 
 /**
- * The guests on {@code bridge} of one server go through the bridge of that name on another.
- *
- * @param tunnelId of the tunnel between the two; a new one each time, drawn so that nobody guesses it
+ * A temporary route for a bridge's guest traffic after the bridge's uplink (its NIC to the client
+ * network) has failed. The traffic goes through a tunnel to the bridge of the same name on another
+ * server.
+ * @param tunnelId chosen at random for each failover, so that it cannot be guessed
  */
 public record UplinkFailover(String bridge, ServerName from, ServerName through, @WireName("number") int tunnelId) {}

@@ -1,27 +1,31 @@
 package dev.belay.decision.server;
 
-/** What to do about the way of guests. All may come again. */
+/**
+ * A side effect of uplink failover. An uplink is a server's NIC to the client network. When it
+ * fails, the server tunnels its guests' traffic through another server (the lender). Every command
+ * is idempotent.
+ */
 public sealed interface UplinkFailoverCommand {
     /**
-     * Asks the other server to open its end, or to keep it open.
-     *
-     * @param requireGateway only if it hears the gateway, which is silent here
+     * Asks the lender to open its end of the tunnel, or to keep it open.
+     * @param requireGateway true if this server cannot reach the gateway. The lender then agrees
+     * only if it can.
      */
     record RequestUplink(UplinkFailover failover, boolean requireGateway) implements UplinkFailoverCommand {}
 
-    /** Makes this end ready meanwhile. */
+    /** Prepares the local end of the tunnel while the request is pending. */
     record Prepare(UplinkFailover failover) implements UplinkFailoverCommand {}
 
-    /** Leads all guests of the bridge through it, also those that came since. */
+    /** Routes all guests of the bridge through the tunnel, including newly started guests. */
     record RerouteGuests(UplinkFailover failover) implements UplinkFailoverCommand {}
 
-    /** Leads them back into their own bridge. */
+    /** Reconnects the guests to their local bridge. */
     record RestoreGuestRoute(String bridge) implements UplinkFailoverCommand {}
 
-    /** Tells the other server that its end is not needed any more. */
+    /** Notifies the lender that the tunnel is no longer needed. */
     record ReleaseUplink(UplinkFailover failover) implements UplinkFailoverCommand {}
 
-    /** Opens this server's end for the guests of another, and tells that one. */
+    /** Opens the lender's end of the tunnel, and notifies the requesting server. */
     record Lend(UplinkFailover failover) implements UplinkFailoverCommand {}
 
     record EndLoan(UplinkFailover failover) implements UplinkFailoverCommand {}

@@ -3,12 +3,16 @@ package dev.belay.decision.server;
 import dev.belay.model.ServerName;
 import java.util.List;
 
-/** What is heard about the way of a bridge's guests. */
+/**
+ * An input to {@link UplinkFailoverStateMachine}, which tunnels a bridge's traffic through another
+ * server while the bridge's uplink (its NIC to the client network) is unhealthy.
+ */
 public sealed interface UplinkFailoverInput {
     /**
-     * @param candidates servers that answer, the best first
-     * @param nextTunnelId for the next tunnel
-     * @param periodic one of the looks that are counted; the others come with news
+     * The bridge's uplink was checked.
+     * @param candidates the reachable servers that could carry the traffic, best first
+     * @param periodic true for the periodic poll, which advances timeouts, and false for a check
+     * triggered by an event
      */
     record UplinkPolled(
             Uplink uplink, ServerName self, List<ServerName> candidates, int nextTunnelId, boolean periodic)
@@ -18,9 +22,9 @@ public sealed interface UplinkFailoverInput {
         }
     }
 
-    /** The other server has opened its end. */
+    /** The other server has opened its end of the tunnel. */
     record Opened(UplinkFailover failover) implements UplinkFailoverInput {}
 
-    /** It does not, or not any more. */
+    /** The other server refused to open the tunnel, or has closed it. */
     record Refused(UplinkFailover failover) implements UplinkFailoverInput {}
 }

@@ -11,10 +11,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Whose guests use this server's bridges. Who borrows asks again each second, so one that has died
- * is forgotten.
- *
- * @param pollsSinceRenewal how many looks ago each was last asked for
+ * Tracks the other servers that tunnel guest traffic through this server's uplinks (its NICs to the
+ * client network). Each such use is a loan. The borrowing server renews its request every second,
+ * so the loan expires if that server fails.
  */
 public record UplinkFailoverLoans(Map<UplinkFailover, Integer> pollsSinceRenewal) {
     private static final int MAX_POLLS_WITHOUT_RENEWAL = 10;
@@ -24,9 +23,8 @@ public record UplinkFailoverLoans(Map<UplinkFailover, Integer> pollsSinceRenewal
     }
 
     /**
-     * Another server asks for its guests.
-     *
-     * @param requireGateway only if the gateway is heard here
+     * Handles a new or renewed request to use an uplink.
+     * @param requireGateway whether to refuse unless this server can reach the gateway
      */
     public Transition<UplinkFailoverLoans, UplinkFailoverCommand> onRequest(UplinkFailover failover, boolean requireGateway, Uplink uplink) {
         var loans = new HashMap<>(pollsSinceRenewal);
@@ -63,9 +61,9 @@ public record UplinkFailoverLoans(Map<UplinkFailover, Integer> pollsSinceRenewal
     }
 
     /**
-     * A second has passed, or there is news.
-     *
-     * @param periodic one of the looks that are counted
+     * Ends the uplink's expired loans, or all of its loans if the uplink can no longer be lent.
+     * @param periodic true for the once-per-second poll, which counts toward expiry; false for a
+     * check that an event triggered
      */
     public Transition<UplinkFailoverLoans, UplinkFailoverCommand> onPoll(Uplink uplink, boolean periodic) {
         var loans = new HashMap<>(pollsSinceRenewal);
@@ -90,7 +88,9 @@ public record UplinkFailoverLoans(Map<UplinkFailover, Integer> pollsSinceRenewal
         return new Transition<>(new UplinkFailoverLoans(loans), commands);
     }
 
-    /** Empty: it may be lent. What cannot be seen is not. */
+    /**
+     * Returns the reason not to lend the uplink, if any. An uplink of unknown health is not lent.
+     */
     private static Optional<String> refusalReason(Uplink uplink) {
         return uplink.failoverBlocker()
                 .or(() ->

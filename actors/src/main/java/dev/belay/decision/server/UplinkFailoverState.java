@@ -4,17 +4,14 @@ import dev.belay.model.ServerName;
 import java.util.Optional;
 import java.util.Set;
 
-/** Which way the guests on one of this server's bridges go. */
+/** The route that guest traffic takes from one of this server's bridges. */
 public sealed interface UplinkFailoverState {
-    /** The bridge's own. */
+    /** Traffic uses the bridge's own uplink (its NIC to the client network). */
     record Direct() implements UplinkFailoverState {}
 
     /**
-     * Another server is looked for.
-     *
-     * @param pendingRequest it has not answered yet
-     * @param unansweredPolls at so many looks
-     * @param triedServers they refused or did not answer
+     * The uplink is unhealthy, and this server is looking for another server to carry the traffic.
+     * @param triedServers the servers that refused or did not reply
      */
     record Requesting(Optional<UplinkFailover> pendingRequest, int unansweredPolls, Set<ServerName> triedServers)
             implements UplinkFailoverState {
@@ -24,11 +21,9 @@ public sealed interface UplinkFailoverState {
     }
 
     /**
-     * Through another server.
-     *
-     * @param unansweredPolls how many looks ago that one last said that it may be so
-     * @param idlePolls for how many looks there has been no need: the own uplink is well again, or no
-     *     guest is there
+     * Traffic is tunneled through another server.
+     * @param unansweredPolls the number of polls since that server last confirmed the tunnel
+     * @param idlePolls consecutive polls in which the local uplink was healthy or had no guests
      */
     record Rerouted(UplinkFailover failover, int unansweredPolls, int idlePolls) implements UplinkFailoverState {}
 }

@@ -19,27 +19,30 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Which way the guests of a bridge go when its uplink fails.
+ * The pure state machine that tunnels a bridge's guest traffic through another server while the
+ * bridge's own uplink is unhealthy.
  *
  * <pre>
- *            the uplink failed          it opened its end
- *  Straight -----------------&gt; Asking -------------------&gt; Around
- *     ^  &lt;--------------------- | ^ &lt;---------------------- |
- *     |         well again           refused, or silent      |
- *     +-------- for long no need: well, or no guest ---------+
+ *           uplink failed                  tunnel opened
+ *  Direct -----------------&gt; Requesting -------------------&gt; Rerouted
+ *     ^   &lt;-----------------            &lt;-------------------    |
+ *     |    uplink recovered             refused or timed out    |
+ *     +------- uplink healthy or unused for long enough --------+
  * </pre>
  *
- * <p>Nothing here has to prevent a loop: guests that are led around are in a bridge of their own,
- * which has no uplink, so no order of events makes one.
+ * <p>No order of events can create a forwarding loop, because rerouted guests are attached to a
+ * separate bridge that has no uplink.
  */
 public final class UplinkFailoverStateMachine {
-    /** So many unanswered questions in a row are a loss: one may be late. */
+    /** Tolerates late replies before the other server is considered lost. */
     private static final int MAX_UNANSWERED_POLLS = 3;
 
     private UplinkFailoverStateMachine() {}
 
     /**
-     * @param failbackPolls so many looks the uplink must have been well until it is trusted again
+     * Decides how to handle an input.
+     * @param failbackPolls how many consecutive polls the uplink must be healthy or unused before
+     * traffic returns to it
      */
     public static Transition<UplinkFailoverState, UplinkFailoverCommand> decide(
             UplinkFailoverState state, UplinkFailoverInput input, int failbackPolls) {
@@ -54,14 +57,15 @@ public final class UplinkFailoverStateMachine {
         return switch (input) {
             case UplinkPolled poll when needsFailover(poll.uplink()) -> {
                 var next = requestFromNextServer(poll, Set.of());
-                // At once where nobody is heard: guests wait. Later ones may be asked for long.
+                // The guests are offline, so prepare the tunnel without waiting for the reply. Only
+                // the first request does this, because retries may continue for a long time.
                 yield poll.uplink().health() == Health.FAILED
                                 && next.state() instanceof Requesting(var request, _, _)
                                 && request.isPresent()
                         ? withCommand(next, new Prepare(request.get()))
                         : next;
             }
-            // An answer that nobody waits for any more.
+            // This is a late reply to an abandoned request.
             case UplinkFailoverInput.Opened(var failover) -> Transition.of(state, new ReleaseUplink(failover));
             case UplinkPolled _, UplinkFailoverInput.Refused _ -> Transition.of(state);
         };
@@ -80,10 +84,10 @@ public final class UplinkFailoverStateMachine {
                 var next = requestFromNextServer(poll, withServer(state.triedServers(), timedOutRequest.through()));
                 yield withCommand(next, new ReleaseUplink(timedOutRequest));
             }
-            // The first look may come a moment after the question.
+            // Do not time out on the first poll, which may come right after the request.
             case UplinkPolled poll when state.pendingRequest().isPresent() ->
                     Transition.of(new Requesting(state.pendingRequest(), poll.periodic() ? 1 : state.unansweredPolls(), state.triedServers()));
-            // All were tried: from the first again, but not at once.
+            // Once all servers have been tried, start over at the next periodic poll.
             case UplinkPolled poll ->
                     requestFromNextServer(
                             poll,
@@ -133,13 +137,19 @@ public final class UplinkFailoverStateMachine {
         return canFailOver(uplink) && uplink.hasGuests();
     }
 
-    /** A guest that is being led from one bridge to the other is in none for a moment. */
+    /**
+     * Ignores whether the bridge has guests, because a guest briefly belongs to no bridge while it
+     * is being rerouted.
+     */
     private static boolean canFailOver(Uplink uplink) {
         return (uplink.health() == Health.FAILED || uplink.health() == Health.DEGRADED)
                 && uplink.failoverBlocker().isEmpty();
     }
 
-    /** Whoever was tried last may still carry the guests: that ends when nobody else is left. */
+    /**
+     * Asks the next untried server to carry the traffic. The previous tunnel may still be in use,
+     * so the guests' direct route is restored only when no candidate is left.
+     */
     private static Transition<UplinkFailoverState, UplinkFailoverCommand> requestFromNextServer(UplinkPolled poll, Set<ServerName> triedServers) {
         var candidate = poll.candidates().stream().filter(other -> !triedServers.contains(other)).findFirst();
         if (candidate.isEmpty()) {
@@ -150,7 +160,10 @@ public final class UplinkFailoverStateMachine {
         return Transition.of(new Requesting(Optional.of(failover), 0, triedServers), uplinkRequest(failover, poll.uplink()));
     }
 
-    /** Without a carrier any other way is better; else only one by which the gateway is heard. */
+    /**
+     * If the local uplink has no carrier, any other uplink is better. If it is only degraded, the
+     * other server must be able to reach the gateway.
+     */
     private static RequestUplink uplinkRequest(UplinkFailover failover, Uplink uplink) {
         return new RequestUplink(failover, uplink.health() == Health.DEGRADED);
     }

@@ -7,20 +7,19 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How many servers went at once, as one node sees it: the network is likelier to fail than most of
- * them together (safety.md 16).
- *
- * @param vanished that went within the window, the lost one included, and those of them that have
- *     only just come back
- * @param total those, and all that still answer
+ * How many servers vanished at about the same time, from one node's point of view. If most servers
+ * vanished together, the cause is probably a network failure, and none is fenced (safety.md 16).
+ * @param vanished counts the lost server and the servers that vanished with it, even if they have
+ * just returned
+ * @param total the vanished servers plus those that still respond
  */
 public record VanishedServerCount(int vanished, int total) {
 
     /**
-     * @param livenessByServer every server that there is
-     * @param states what the journal knows of them
-     * @param now on the looker's own clock
-     * @param window servers that vanish within this time of each other have vanished at once
+     * Counts the servers that vanished together with the given server.
+     * @param livenessByServer this node's observations of all servers
+     * @param now this node's monotonic time
+     * @param window servers that vanish within this time of each other count as vanishing together
      */
     public static VanishedServerCount of(
             ServerName lostServer,
@@ -46,8 +45,8 @@ public record VanishedServerCount(int vanished, int total) {
     }
 
     /**
-     * One that was fenced before this node ever saw it, or never joined, went long ago and says
-     * nothing about this node's eyes.
+     * Excludes servers that never joined, or were fenced before this node saw them. Their absence
+     * is no evidence about this node's connectivity.
      */
     private static boolean mayHaveVanished(@Nullable ServerState state, ServerLiveness liveness) {
         return (state != null && ServerState.live(state).isPresent())

@@ -12,15 +12,13 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Tells of a daily backup that failed or is missed. Each VM has its own concern: people hear of a
- * concern once, and one that lasts must not hide the next VM's.
+ * Builds the {@link Concern} for a scheduled backup that failed or is overdue. Each VM gets its own
+ * concern. A shared concern would trigger only one alert, and would hide later failures of other
+ * VMs.
  */
 final class BackupConcern {
     private BackupConcern() {}
 
-    /**
-     * @param conditions of all VMs that exist
-     */
     static Concern of(BackupPlan plan, Map<VmName, VmCondition> conditions) {
         var vm = plan.vm();
         var condition = Optional.ofNullable(conditions.get(vm));

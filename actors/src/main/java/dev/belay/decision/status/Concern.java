@@ -8,15 +8,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * One thing that is not as it should be: a cause, and not each of its symptoms.
- *
- * @param id names it as long as it lasts: {@code server/alpha}, say
- * @param since when it began, where that is known
- * @param title what is so, in a few words
- * @param explanation what is behind it, and what Belay does about it; sentences
- * @param remedy what somebody should do; empty: nothing
- * @param downVms VMs that should run, and do not for certain, because of it
- * @param unprotectedVms VMs that run, and whose next failure is not covered because of it
+ * A problem in the cluster, as shown to operators. There is one concern per root cause, not per
+ * symptom.
+ * @param id stays the same while the problem lasts, such as {@code server/alpha}
+ * @param since when the problem began, if known
+ * @param explanation the cause and what Belay is doing about it, in full sentences
+ * @param remedy what the operator should do, or empty if no action is needed
+ * @param downVms VMs that should run but are down, or may be, because of this problem
+ * @param unprotectedVms running VMs that are not protected against another failure because of this
+ * problem
  */
 public record Concern(
         String id,
@@ -28,7 +28,7 @@ public record Concern(
         @WireName("todo") String remedy,
         @WireName("down") List<VmName> downVms,
         @WireName("unprotected") List<VmName> unprotectedVms) {
-    /** What it is about. */
+    /** The subject of a problem. */
     public enum Kind {
         VOTES,
         DISARMED,
@@ -45,13 +45,13 @@ public record Concern(
         ALERTS
     }
 
-    /** The more urgent ones come first. */
+    /** Declared from most to least urgent. */
     public enum Urgency {
-        /** VMs are down, and stay so until somebody does something. */
+        /** VMs are down until an operator acts. */
         NOW,
-        /** Somebody has to do something before the next failure. */
+        /** An operator must act before the next failure. */
         SOON,
-        /** Nobody has to do anything: it mends itself, or somebody wants it so. */
+        /** No action is needed, because the problem resolves itself or is intentional. */
         NONE
     }
 
@@ -66,7 +66,7 @@ public record Concern(
                 id, kind, Urgency.SOON, Optional.empty(), title, explanation, remedy, List.of(), List.of());
     }
 
-    /** Returns the ID of the problem that a verification found the VM's copies to differ. */
+    /** Returns the ID of the concern that a VM's disk copies differ. */
     public static String copiesDifferId(VmName vm) {
         return "copies/" + vm;
     }
@@ -75,7 +75,10 @@ public record Concern(
         return urgency != Urgency.NONE;
     }
 
-    /** Covers the seconds before anybody misses the server. */
+    /**
+     * Returns a notice for the first seconds of a failover drill, before the cluster detects that
+     * the server has been isolated.
+     */
     public static Concern drillInProgress(ServerName server) {
         return new Concern(
                 "drilling/" + server,

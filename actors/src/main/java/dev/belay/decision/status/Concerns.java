@@ -13,10 +13,10 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * All that is not as it should be, one line for a cause. Page, command line and metrics have this
- * list, so that they never tell different stories.
+ * Lists the cluster's problems, with one {@link Concern} per root cause. The web UI, the command
+ * line and the metrics all use this list, so they always agree.
  *
- * <p>What a cause does to a VM is found by asking how the VM would be without it.
+ * <p>A cause affects a VM if the VM's condition improves when a fix of that cause is simulated.
  */
 final class Concerns {
     private static final Comparator<Concern> WORST_FIRST =
@@ -26,9 +26,7 @@ final class Concerns {
 
     private Concerns() {}
 
-    /**
-     * @param conditions of the VMs that are seen
-     */
+    /** Returns all problems, most urgent first. */
     static List<Concern> of(ObservedCluster cluster, Map<VmName, VmCondition> conditions) {
         var view = cluster.view();
         var impairedVms =
@@ -85,7 +83,7 @@ final class Concerns {
         return causes;
     }
 
-    /** A risk that somebody took, and no failure. */
+    /** Anonymous access is not urgent, because it is a deliberate choice rather than a failure. */
     private static Optional<RootCause> anonymousAccessCause(ObservedCluster cluster) {
         var openNodes =
                 cluster.nodes().stream()

@@ -43,8 +43,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What would be decided if a node died now: by the decisions themselves, whose events go to a copy
- * of the states, and whose actions are dropped. What servers would answer is taken to be yes.
+ * Predicts what would happen if a node failed now. It runs the real state machines on copies of
+ * their state, executes none of their actions, and assumes that servers complete every request.
  */
 public final class FailureForecaster {
     private static final Comparator<Present> PLACEMENT_ORDER =
@@ -58,7 +58,7 @@ public final class FailureForecaster {
     private final Optional<Long> longestRestartMs;
     private final Optional<Long> longestTakeoverMs;
 
-    /** The cluster without the node, and without the room that VMs have taken by then. */
+    /** The cluster after the failure. Its free memory shrinks as VMs are placed. */
     private ClusterView simulatedView;
 
     private FailureForecaster(ObservedNode node, ObservedCluster cluster, Instant at) {
@@ -71,9 +71,8 @@ public final class FailureForecaster {
     }
 
     /**
-     * The forecast for a node of the cluster.
-     *
-     * @param at wall time, which is never computed with
+     * Returns the forecast for the failure of the given node.
+     * @param at wall-clock time, which does not affect any decision
      */
     public static Forecast forecast(ObservedNode node, ObservedCluster cluster, Instant at) {
         var quorum = cluster.view().votes();
@@ -118,7 +117,7 @@ public final class FailureForecaster {
         return runRight.filter(replica -> replica.server().equals(node.name())).isPresent();
     }
 
-    /** What its entity would decide about the server, and tell VMs. */
+    /** Runs the server's state machine through a failure, and collects its notifications to VMs. */
     private void simulateServerFailure() {
         var state = node.state();
         var incarnation =
@@ -206,7 +205,7 @@ public final class FailureForecaster {
     private VmForecast forecastVm(Present vm) {
         var name = vm.vm().spec().name();
         VmState next = vm;
-        // The other half notices first.
+        // The surviving member of a lockstep pair detects the failure first.
         if (vm instanceof Lockstep pair) {
             var failedMember = isOnFailedNode(Optional.of(pair.primary())) ? pair.primary() : pair.secondary();
             var survivor = failedMember.equals(pair.primary()) ? pair.secondary() : pair.primary();
@@ -254,7 +253,7 @@ public final class FailureForecaster {
                         : "");
     }
 
-    /** The VM's state once servers have done what they were told. */
+    /** Returns the VM's state after the servers have completed all pending commands. */
     private VmState simulateServerReplies(VmState state) {
         var next = state;
         if (next instanceof Placing placing) {
@@ -277,7 +276,7 @@ public final class FailureForecaster {
             simulatedView = simulatedView.withMigrated(solo.winner().vm(), solo.winner().server());
             next = step(next, new VmInput.SoloDone(solo.winner(), solo.loser(), List.of()));
         }
-        // One that has just lost its second copy pauses before it looks for another.
+        // Skip the delay that precedes the search for a new second server.
         return next instanceof Running running && running.vm().needsSecondServer()
                 ? step(next, new VmInput.BackOffElapsed(running.vm().epoch()))
                 : next;
@@ -303,9 +302,8 @@ public final class FailureForecaster {
     }
 
     /**
-     * The longest that a failover to another server has taken in this cluster, in milliseconds.
-     *
-     * @param forLockstepVms of VMs that run on two servers; otherwise of the others
+     * Returns the duration of the cluster's longest unplanned failover to another server.
+     * @param forLockstepVms true to consider only lockstep VMs, false to consider only other VMs
      */
     private static Optional<Long> longestFailoverMs(ObservedCluster cluster, boolean forLockstepVms) {
         return cluster.vms().stream()

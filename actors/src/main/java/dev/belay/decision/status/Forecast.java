@@ -8,11 +8,10 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * What would happen if a node died now.
- *
- * @param shortSummary the same in a few words that go on from "if it fails"
- * @param explanation what it rests on; sentences
- * @param vmForecasts of the VMs that it would touch, in the order in which they find room
+ * A prediction of what would happen if a node failed now.
+ * @param shortSummary a few words, such as "all VMs pause"
+ * @param explanation the basis of the prediction, in full sentences
+ * @param vmForecasts the affected VMs, in the order in which they would be placed
  */
 public record Forecast(
         ServerName server, @WireName("sentence") String summary, @WireName("inShort") String shortSummary, @WireName("why") String explanation, @WireName("fates") List<VmForecast> vmForecasts) {
@@ -23,8 +22,8 @@ public record Forecast(
     }
 
     /**
-     * The same for somebody who sees some VMs only. All others take part in it, and the room that
-     * they need.
+     * Returns a copy without the VMs that the user is not allowed to see. The prediction still
+     * accounts for their capacity needs.
      */
     public Forecast restrictedTo(Predicate<VmName> isVisible) {
         var visible = vmForecasts.stream().filter(forecast -> isVisible.test(forecast.vm())).toList();

@@ -8,13 +8,12 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The answer to: is everything all right?
- *
- * @param health HEALTHY: all runs, all is protected, and nobody has to do anything. DEGRADED: all
- *     runs. FAILED: some VM is down. UNKNOWN: the node that answers may be cut off
- * @param summary the same for people
- * @param scope what was looked at: so many VMs on so many servers
- * @param needsAttention whether somebody has to do something
+ * The overall health of the cluster.
+ * @param health {@code HEALTHY} if all VMs are running and protected and nothing needs attention,
+ * {@code FAILED} if any VM is down, {@code UNKNOWN} if the reporting node may be isolated, and
+ * otherwise {@code DEGRADED}
+ * @param summary a one-line description for users
+ * @param scope the number of VMs and servers, as text
  */
 public record HealthSummary(
         Health health, @WireName("sentence") String summary, String scope, @WireName("act") boolean needsAttention, List<Concern> concerns) {
@@ -26,7 +25,7 @@ public record HealthSummary(
         return of(cluster, cluster.conditions());
     }
 
-    /** The same for those who know already how each VM is. */
+    /** Builds the summary from VM conditions that the caller has already computed. */
     public static HealthSummary of(ObservedCluster cluster, Map<VmName, VmCondition> conditions) {
         var concerns = Concerns.of(cluster, conditions);
         var downVms =

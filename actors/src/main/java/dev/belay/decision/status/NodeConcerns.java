@@ -16,7 +16,10 @@ import java.util.Optional;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 
-/** What is not as it should be with one server or witness. */
+/**
+ * Finds the problems of one node. A node is either a server or a witness, which votes but runs no
+ * VMs.
+ */
 final class NodeConcerns {
     private final ObservedNode node;
     private final List<RootCause> causes = new ArrayList<>();
@@ -118,7 +121,7 @@ final class NodeConcerns {
     }
 
     private ClusterView withNodeRecovered(ClusterView view) {
-        // Whether there was room for all was asked without it.
+        // Clear the capacity shortages, because they were computed without this server.
         return withServerChanged(view, ServerView::asRecovered)
                 .with(Map.<dev.belay.model.VmName, ClusterView.Shortage>of())
                 .with(view.votes().withResponding(node.name(), true));
@@ -178,7 +181,7 @@ final class NodeConcerns {
         var unreachablePeers =
                 node.cutOffFrom().stream()
                         .map(ServerName::value)
-                        // Each pair is told once.
+                        // Report each pair of nodes only once.
                         .filter(other -> name.value().compareTo(other) < 0)
                         .collect(Collectors.joining(", "));
         if (!unreachablePeers.isEmpty()) {

@@ -9,13 +9,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The whole cluster as one node sees it.
- *
- * @param view as people need it: with votes and shortages
- * @param isCurrent whether the node follows the others; otherwise this is what it last knew
- * @param failingBackups the plans whose last backup failed, or is missed
+ * The whole cluster as one node sees it, for status reports.
+ * @param view includes the quorum status and capacity shortages
+ * @param isCurrent whether the node is in sync with the cluster. If not, this record holds the last
+ * known state.
+ * @param failingBackups the plans whose latest backup failed or is overdue
  * @param notices problems that affect no VM: failing alert channels, expiring tokens and
- *     certificates
+ * certificates
  */
 public record ObservedCluster(
         ClusterView view,
@@ -31,7 +31,6 @@ public record ObservedCluster(
         failingBackups = List.copyOf(failingBackups);
     }
 
-    /** How each VM is. */
     public Map<VmName, VmCondition> conditions() {
         var result = new LinkedHashMap<VmName, VmCondition>();
         vms.forEach(vm -> result.put(vm.vm().spec().name(), VmCondition.of(vm, view)));

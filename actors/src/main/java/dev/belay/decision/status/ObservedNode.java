@@ -11,17 +11,17 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * One node as the one that answers sees it.
- *
- * @param isServer otherwise it is a witness
- * @param status where it stands, in one word
- * @param state what the journal knows of it as a server
- * @param explanation where it stands, as sentences
- * @param cutOffFrom nodes that it does not hear, or that do not hear it, though others hear both
- * @param clockOffset as far as it matters; negative: behind
- * @param allowsAnonymousAccess whether its API answers anybody who reaches it
- * @param fenceAgentProblem why its fence agent is of no use; empty: nothing is known against it
- * @param failedDrill its last drill, if somebody has to look at what came of it
+ * A cluster node's entry in a status report.
+ * @param isServer false for a witness, which votes but runs no VMs
+ * @param state the server's recorded lifecycle state
+ * @param explanation describes the status in full sentences
+ * @param cutOffFrom the peers whose link to this node fails in at least one direction, although
+ * third nodes reach both ends
+ * @param clockOffset how far the node's clock is ahead (negative if behind), or empty if that is
+ * negligible
+ * @param allowsAnonymousAccess whether the node's API requires no authentication
+ * @param fenceAgentProblem why the node's fence agent is unusable, or empty if no problem is known
+ * @param failedDrill the node's latest failover drill, if its result needs attention
  */
 public record ObservedNode(
         ServerName name,
@@ -34,19 +34,29 @@ public record ObservedNode(
         boolean allowsAnonymousAccess,
         Optional<String> fenceAgentProblem,
         Optional<DrillPlan.LastDrill> failedDrill) {
-    /** The words of the API, in capitals. */
+    /**
+     * The node's status. The API shows these values in lower case, with hyphens for underscores.
+     */
     public enum Status {
         UP,
         QUARANTINED,
         MAINTENANCE,
         UNREACHABLE,
+        /**
+         * The server is unresponsive, but fencing is frozen (suspended) because most servers
+         * vanished together.
+         */
         FROZEN,
+        /**
+         * The server is unresponsive, but fencing would not help: all of its VMs run in lockstep
+         * with another unresponsive server.
+         */
         OUT_OF_REACH,
         FENCING,
         FENCED,
         ABSENT;
 
-        /** Whether it was there, and does nothing for anybody now. */
+        /** Returns whether the node was part of the cluster and is now unavailable. */
         public boolean isLost() {
             return switch (this) {
                 case UP, QUARANTINED, MAINTENANCE, ABSENT -> false;
@@ -65,7 +75,7 @@ public record ObservedNode(
                 .toList();
     }
 
-    /** When it came to stand where it does, as far as the journal says. */
+    /** Returns when the current status began, if the journal records that. */
     Optional<Instant> statusSince() {
         return switch (state) {
             case ServerState.Unknown _ -> Optional.empty();

@@ -4,7 +4,7 @@ import dev.belay.model.VmName;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Numbers and names in the middle of a sentence. */
+/** Formats counts and lists of names for use in sentences. */
 public final class Phrases {
     private static final int MAX_LISTED_NAMES = 4;
 
@@ -14,7 +14,7 @@ public final class Phrases {
         return number + " " + singularNoun + (number == 1 ? "" : "s");
     }
 
-    /** So few that they can be read at a glance, and how many others there are. */
+    /** Joins the names and abbreviates a long list, as in "a, b, c, d and 3 more". */
     public static String list(List<VmName> vms) {
         boolean showAll = vms.size() <= MAX_LISTED_NAMES + 1;
         var names = new ArrayList<>(vms.stream().map(VmName::value).toList());
@@ -26,7 +26,6 @@ public final class Phrases {
         return names.isEmpty() ? last : String.join(", ", names) + " and " + last;
     }
 
-    /** The verb for so many. */
     static String isOrAre(List<?> subjects) {
         return subjects.size() == 1 ? "is" : "are";
     }

@@ -21,11 +21,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Proposes live migrations: first those that separate VMs or return them to a preferred server, and
- * then those that even out free memory. No VM is moved twice.
+ * Proposes live migrations: first to satisfy anti-affinity and server preferences, and then to even
+ * out free memory. No VM is migrated twice.
  */
 public final class RebalancePlanner {
-    /** Each move takes minutes, so a longer plan would be out of date before its end. */
+    /** Each migration takes minutes, so a longer plan would be out of date before it finished. */
     public static final int MAX_MIGRATIONS = 50;
 
     public record ProposedMigration(VmName vm, ServerName from, ServerName to, @WireName("why") String reason) {}
@@ -54,7 +54,8 @@ public final class RebalancePlanner {
                                         (VmState.Present vm) -> -vm.vm().spec().memoryMiB()))
                         .toList();
         candidates.forEach(vm -> planner.considerMigration(vm, false));
-        // A lockstep VM needs its memory on both servers, whichever is the primary.
+        // Skip lockstep VMs when balancing memory. They use memory on both of their servers,
+        // regardless of which is the primary.
         candidates.stream()
                 .filter(VmState.Running.class::isInstance)
                 .forEach(vm -> planner.considerMigration(vm, true));
@@ -96,7 +97,7 @@ public final class RebalancePlanner {
         if (rankDelta != 0) {
             return Optional.of("its placement prefers that server").filter(_ -> rankDelta < 0);
         }
-        // With a smaller difference, the move would only reverse the imbalance.
+        // With a smaller difference, the migration would only reverse the imbalance.
         return Optional.of("that server has more free memory")
                 .filter(_ -> balanceMemory && to.freeMiB() - from.freeMiB() >= 2L * spec.memoryMiB());
     }
@@ -112,7 +113,9 @@ public final class RebalancePlanner {
                 instanceof Decision.Accepted;
     }
 
-    /** Tells of VMs that share a server but should not, once another server could take one. */
+    /**
+     * Reports VMs that share a server despite their anti-affinity, if a better server is available.
+     */
     static Optional<Concern> antiAffinityConcern(ObservedCluster cluster) {
         var view = cluster.view();
         var colocatedVms =

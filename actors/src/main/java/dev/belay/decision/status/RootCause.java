@@ -25,11 +25,11 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A concern before it is known which VMs it hurts.
- *
- * @param subject names it among those of its kind
- * @param simulateFix the cluster as it would be without it
- * @param lostServer the server that is away, if that is the cause
+ * A problem in the cluster. It becomes a {@link Concern} once the affected VMs have been
+ * determined.
+ * @param subject identifies the problem among those of its kind
+ * @param simulateFix returns the cluster view as it would be without the problem
+ * @param lostServer the unavailable server, if that is the problem
  */
 record RootCause(
         Kind kind,
@@ -43,7 +43,10 @@ record RootCause(
         Optional<ServerName> lostServer) {
     private static final int MAX_EXPLAINED_VMS = 3;
 
-    /** Those of these VMs, which are not well, that would be better without it. */
+    /**
+     * Returns the VMs that would benefit if this problem were fixed.
+     * @param vms the VMs that are down or unprotected
+     */
     List<Present> affectedVms(List<Present> vms, ClusterView view) {
         var fixedView = simulateFix.apply(view);
         boolean fixChangesView = !fixedView.equals(view);
@@ -81,7 +84,8 @@ record RootCause(
     }
 
     Concern toConcern(List<Present> affected, Map<VmName, VmCondition> conditions, ClusterView view) {
-        // A VM may be stuck for a reason of its own, which is quicker to fix than this cause.
+        // Also explain why each stuck VM cannot start. That obstacle may be quicker to fix than the
+        // root cause.
         var obstacles =
                 affected.stream()
                         .filter(vm ->
@@ -105,7 +109,7 @@ record RootCause(
                 vmNames(affected, conditions, false));
     }
 
-    /** Whether the VM does not start before somebody has mended this. */
+    /** Returns whether the VM cannot start until an operator has fixed this problem. */
     private boolean isStuck(Present vm) {
         return (vm instanceof Waiting waiting && !waiting.refusals().isEmpty())
                 || (vm instanceof FailingOver failingOver

@@ -9,15 +9,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The validity period of a token or certificate. Its end is announced in its last quarter, at most
- * two weeks ahead.
+ * The validity period of a token or certificate. An expiry warning is shown during the last quarter
+ * of the period or the last two weeks, whichever is shorter.
  */
 public record ValidityPeriod(Instant start, Instant end) {
     public static final String CERTIFICATE_ID_PREFIX = "certificate/";
 
     private static final Duration WARNING_PERIOD = Duration.ofDays(14);
 
-    /** A token for a day at most is meant to expire. */
+    /** A token with at most this lifetime is meant to expire, so its expiry needs no attention. */
     private static final Duration MAX_SHORT_LIVED_VALIDITY = Duration.ofDays(1);
 
     public Optional<Concern> tokenConcern(String name, Instant now) {

@@ -28,7 +28,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** VMs that are not well for a reason of their own. Those of which the same is true are one. */
+/**
+ * Builds a {@link Concern} for each VM problem that has no server-level or cluster-level cause. VMs
+ * with the same explanation share one concern.
+ */
 final class VmConcerns {
     private VmConcerns() {}
 
@@ -63,7 +66,7 @@ final class VmConcerns {
                 RootCause.vmNames(vms, conditions, false));
     }
 
-    /** Reports definitions that were edited in libvirt. */
+    /** Reports VMs whose definition was edited directly in libvirt, bypassing Belay. */
     static List<Concern> libvirtEditConcerns(Collection<Present> vms, ClusterView view) {
         return vms.stream()
                 .map(vm -> vm.vm().spec())
@@ -121,7 +124,7 @@ final class VmConcerns {
                     Pairing _,
                     Syncing _ ->
                     vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;
-            // Whoever gave it a local disk wants it so.
+            // A local disk rules out failover, so the user has chosen to leave this VM unprotected.
             case Running _ when vm.spec().isPinned() && vm.problem().isEmpty() -> Urgency.NONE;
             case Running _ when vm.needsSecondServer() && vm.secondarySearch().refusals().isEmpty() ->
                     vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;

@@ -17,21 +17,21 @@ import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.decision.vm.words.VmExplanation;
 
-/** How a VM is, in one word: the same for the page, the command line and the metrics. */
+/** A VM's overall status, shared by the web UI, the command line and the metrics. */
 public enum VmCondition {
-    /** Nobody wants it to run. */
+    /** The VM is stopped on purpose. */
     OFF,
-    /** Nobody wants it to run, but its guest is not off yet. */
+    /** A stop was requested, but the guest is not off yet. */
     STOPPING,
-    /** Its guest is shutting down, and will start again. */
+    /** The guest is shutting down and will start again. */
     REBOOTING,
     DOWN,
-    /** Nobody knows whether it runs: what ran it does not answer. */
+    /** It is unknown whether the VM runs, because its server is unreachable or quorum is lost. */
     PERHAPS_DOWN,
     STARTING,
-    /** The VM runs, and the next failure is not covered, or it has trouble now. */
+    /** The VM runs, but is degraded or not protected against the next failure. */
     UNPROTECTED,
-    /** The VM runs, and another server is getting its copy. */
+    /** The VM runs and is being synced to another server. */
     SYNCING,
     PROTECTED;
 
@@ -46,7 +46,7 @@ public enum VmCondition {
             case Placing _, Starting _ -> STARTING;
             case Stopping s when !s.kill() -> REBOOTING;
             case Stopped _, Waiting _, Stopping _, FailingOver _, BackingOff _ -> DOWN;
-            // One half is enough to go on.
+            // The VM runs on two servers, and one reachable server is enough.
             case Lockstep s -> UnreachablePairs.isUnreachable(s, view) ? PERHAPS_DOWN : fromProtection(s, view);
             case GoingSolo s -> fromProtection(s, view);
             case Running _, Pairing _, Syncing _ ->
@@ -66,7 +66,7 @@ public enum VmCondition {
         return compareTo(UNPROTECTED) >= 0;
     }
 
-    /** Whether it should run, and does not for certain. */
+    /** Returns whether the VM should run but is not known to be running. */
     public boolean isDown() {
         return isWanted() && !isUp();
     }

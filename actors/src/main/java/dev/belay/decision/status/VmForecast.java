@@ -6,13 +6,13 @@ import dev.belay.model.VmName;
 import java.util.Optional;
 
 /**
- * What would become of one VM if a node died now.
- *
- * @param server the one that would run it then; empty: none
- * @param secondCopyServer the server that would be asked first to keep its next second copy; empty: none
- * @param recoveryMs the longest that such a failover has taken in this cluster; empty: there was none,
- *     or the VM would not notice
- * @param explanation its state then, in plain words
+ * The predicted outcome for one VM if a given node failed now.
+ * @param server the server that would run the VM afterward, if any
+ * @param secondCopyServer the best server for the VM's next disk mirror or lockstep secondary, if
+ * any
+ * @param recoveryMs the longest time that such a failover has taken in this cluster. Empty if there
+ * has been no such failover, or if the VM would not be interrupted
+ * @param explanation a user-facing description of the VM's resulting state
  */
 public record VmForecast(
         VmName vm,
@@ -22,15 +22,18 @@ public record VmForecast(
         @WireName("afterMs") Optional<Long> recoveryMs,
         String explanation) {
     public enum Outcome {
-        /** The VM does not run until somebody does something. */
+        /** The VM stays down until an operator acts. */
         STAYS_DOWN,
-        /** The VM pauses, as all others do, until a majority of the voting nodes is back. */
+        /**
+         * The cluster loses its quorum, so the VM pauses until a majority of the voting nodes is
+         * back.
+         */
         STANDS_STILL,
         /** The VM boots on another server. */
         BOOTS,
-        /** Another server goes on with it, with the same memory. */
+        /** The lockstep secondary takes over, without a reboot. */
         TAKEN_OVER,
-        /** The VM runs on where it is, and loses its second copy. */
+        /** The VM keeps running on its server, but loses its mirror or secondary. */
         RUNS_ON
     }
 }

@@ -4,16 +4,17 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** Refuses to restart a node at a moment when the cluster would tolerate its absence badly. */
+/**
+ * Checks whether it is safe to restart a node for an update. Each check returns a refusal, or empty
+ * if it passes.
+ */
 public final class RestartRules {
+    /** The API's names for these VM states. "Raising" means syncing to a second server. */
     private static final Set<String> TRANSITIONAL_STATES =
             Set.of("Starting", "Raising", "GoingSolo", "FailingOver", "Stopping");
 
     private RestartRules() {}
 
-    /**
-     * @param neededForQuorum whether the cluster loses quorum without it
-     */
     public record Node(String name, boolean up, boolean voter, boolean neededForQuorum) {}
 
     public record Vm(
@@ -30,7 +31,10 @@ public final class RestartRules {
                 "Bring all nodes back first. To check: belay server list");
     }
 
-    /** The only voter cannot be spared either, but has to be updated, too. */
+    /**
+     * Refuses a restart that would break quorum. A sole voter is exempt, because it could otherwise
+     * never be updated.
+     */
     public static Optional<Refusal> checkQuorum(List<Node> nodes, String self) {
         boolean neededForQuorum = nodes.stream().anyMatch(node -> node.name().equals(self) && node.neededForQuorum());
         return refuseIf(
@@ -60,8 +64,8 @@ public final class RestartRules {
     }
 
     /**
-     * Other VMs are paused if the node is not back within its lease, but one with a shared disk is
-     * killed then (safety.md 9).
+     * Refuses while the node runs VMs with shared disks. If the server's lease (its permission to
+     * run VMs) expires during the restart, those VMs are killed instead of paused (safety.md 9).
      */
     public static Optional<Refusal> checkSharedDisks(List<Vm> vms, String self) {
         var vmsAtRisk =
@@ -77,9 +81,13 @@ public final class RestartRules {
                         .formatted(self));
     }
 
-    /** Says what the restart costs all VMs; empty if it costs them nothing. */
+    /**
+     * Returns a warning if this node is the only voter, because VMs may then pause during the
+     * restart.
+     */
     public static Optional<String> singleVoterWarning(List<Node> nodes, String self) {
-        // A node of the last release does not tell whether it is needed.
+        // Count the voters, because nodes of the previous release do not report whether they are
+        // needed for quorum.
         return voters(nodes).equals(List.of(self))
                 ? Optional.of(
                         "%s is the only voting node, so VMs may pause for a few seconds while it restarts. A three-node cluster avoids this."

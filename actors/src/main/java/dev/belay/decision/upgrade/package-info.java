@@ -1,4 +1,4 @@
-/** Whether a node may be restarted for an update. */
+/** Rules for when a node may be restarted for an update. */
 @NullMarked
 package dev.belay.decision.upgrade;
 

@@ -14,7 +14,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** People and programs are let in, and lose that again. */
+/** Tests how users and API tokens gain and lose access. */
 class AccessStateMachineTest {
     private static final Permissions WEB_OPERATOR = new Permissions(Role.OPERATOR, List.of("web*"));
     private static final Permissions VIEWER = new Permissions(Role.VIEWER, List.of());
@@ -22,7 +22,7 @@ class AccessStateMachineTest {
     private Accounts accounts = Accounts.EMPTY;
     private Instant now = Instant.parse("2026-12-01T12:00:00Z");
 
-    /** Empty: it was done. */
+    /** Applies the input and returns the rejection reason, if any. */
     private Optional<Reason> submit(AccessInput input) {
         return switch (AccessStateMachine.decide(accounts, now, input)) {
             case Decision.Accepted<AccessEvent, Void>(var events, _) -> {
@@ -106,7 +106,7 @@ class AccessStateMachineTest {
         assertThat(submit(new AccessInput.RemoveUser("ada"))).hasValue(Reason.NOT_FOUND);
     }
 
-    /** Otherwise whoever removed the last one would open the cluster to all. */
+    /** Otherwise removing the last user would open the cluster to everyone. */
     @Test
     void stillRequiresAuthenticationAfterLastUserIsRemoved() {
         addUserAda();
@@ -116,7 +116,7 @@ class AccessStateMachineTest {
         assertThat(accounts.requiresAuthentication()).isTrue();
     }
 
-    /** A browser leaves one behind each time it closes. */
+    /** Unused logins pile up, because closing a browser does not log out. */
     @Test
     void keepsOnlyNewestLoginsPerDevice() {
         addUserAda();
@@ -166,7 +166,7 @@ class AccessStateMachineTest {
         assertThat(issueToken("prometheus", Duration.ZERO)).hasValue(Reason.UNSUPPORTED);
     }
 
-    /** The record of events would not tell them from others. */
+    /** These names would make it unclear in the event log who performed an action. */
     @ParameterizedTest
     @ValueSource(strings = {"root", "token-file", "somebody", "", "Ada", "a b", "../x"})
     void rejectsReservedAndMalformedUserNames(String name) {
@@ -174,7 +174,7 @@ class AccessStateMachineTest {
                 .hasValue(Reason.UNSUPPORTED);
     }
 
-    /** They could let in others, for all VMs. */
+    /** An admin can create users with access to all VMs, so the limit would have no effect. */
     @Test
     void rejectsAdminLimitedToSomeVms() {
         var limited = new Permissions(Role.ADMIN, List.of("web*"));

@@ -16,6 +16,10 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests what happens to an alert when its problem is no longer reported. An empty outcome means
+ * that the alert stays open.
+ */
 class AlertResolutionTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final VmName WEB = new VmName("web");

@@ -13,11 +13,14 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Every node tracks the cluster's problems (concerns), but only one node at a time sends alerts.
+ */
 class AlertTrackerTest {
     private static final Instant START = Instant.parse("2026-12-23T03:00:00Z");
     private static final Concern SERVER_LOST = concern("server/alpha", Urgency.SOON, Optional.empty());
 
-    /** A node that looks each second. */
+    /** A node that updates its tracker once per simulated second. */
     private static final class SimulatedNode {
         private AlertTracker tracker = AlertTracker.restore(List.of());
         private AlertTracker.SenderRole nonSenderRole = AlertTracker.SenderRole.FOLLOWER;
@@ -98,7 +101,10 @@ class AlertTrackerTest {
         assertThat(node.sentTitles).hasSize(1);
     }
 
-    /** The one that spoke died together with what there is to tell. */
+    /**
+     * Recent alerts may not have been sent, because the previous sender may be the server that
+     * failed.
+     */
     @Test
     void newSenderSendsRecentAlertsButNotOldAlerts() {
         var node = new SimulatedNode();
@@ -121,7 +127,7 @@ class AlertTrackerTest {
         assertThat(node.sentTitles).containsExactly("server/alpha is lost");
     }
 
-    /** Otherwise a mail program would show one of two messages only, or the same one twice. */
+    /** Mail clients detect duplicate alerts by an ID that includes the start time. */
     @Test
     void allNodesIdentifyIncidentBySameStartTime() {
         var withStartTime = concern("server/bravo", Urgency.SOON, Optional.of(START));
@@ -139,7 +145,10 @@ class AlertTrackerTest {
         assertThat(node.sentIncidentKeys.stream().distinct()).hasSize(6).contains("server/bravo " + START);
     }
 
-    /** Two VMs were down for one cause; somebody has mended one of them. */
+    /**
+     * VMs a and b share one problem, which is named after a. Once a is repaired, the problem is
+     * named after b.
+     */
     @Test
     void alertsAgainWhenProblemIdChanges() {
         var node = new SimulatedNode();

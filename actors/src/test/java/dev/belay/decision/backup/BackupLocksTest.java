@@ -6,6 +6,10 @@ import dev.belay.decision.Decision.Accepted;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
+/**
+ * A backup has two kinds of lock: a pin protects it while it is in use, and a removal lock precedes
+ * its deletion.
+ */
 class BackupLocksTest {
     private static final Instant NOW = Instant.EPOCH;
     private BackupLocks locks = BackupLocks.NONE;

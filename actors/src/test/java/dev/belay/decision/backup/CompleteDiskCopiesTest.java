@@ -16,6 +16,10 @@ import dev.belay.model.VmSpec;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests which copies of a replicated VM's disks can be the source of a backup. A {@code RunRight}
+ * identifies one instance of the VM on one server.
+ */
 class CompleteDiskCopiesTest {
     private static final VmName WEB = new VmName("web");
     private static final Vm VM = Vm.create(VmSpec.of(WEB, 256), DesiredState.RUNNING, new Epoch(2));
@@ -34,7 +38,7 @@ class CompleteDiskCopiesTest {
                 .containsExactly(new BackupJob.InUse(PRIMARY));
     }
 
-    /** Saved from there, a backup would be half of what it should be. */
+    /** A backup of a partially synced copy would be incomplete. */
     @Test
     void offersNoCopyDuringSync() {
         var syncing = new VmState.Syncing(VM, PRIMARY, SECONDARY, SyncStage.DISKS, 40);

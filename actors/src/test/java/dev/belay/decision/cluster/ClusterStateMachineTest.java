@@ -19,7 +19,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The cluster as a whole: armed, and disarmed for a while. */
+/**
+ * Tests the two cluster-wide settings: whether automatic failover is armed (enabled), and the lease
+ * terms (the timing of server leases).
+ */
 class ClusterStateMachineTest {
     private static final Duration HALF_HOUR = Duration.ofMinutes(30);
     private static final ClusterInput.Disarm DISARM =
@@ -85,7 +88,10 @@ class ClusterStateMachineTest {
                 .isInstanceOf(Accepted.class);
     }
 
-    /** A process that takes over looks at its own clock, which may have jumped either way. */
+    /**
+     * The elapsed time can be negative if another node, whose clock is behind, takes over the
+     * countdown.
+     */
     @ParameterizedTest(name = "{0} after disarming: {1} remaining")
     @CsvSource({
         "PT0S, PT30M",
@@ -99,7 +105,6 @@ class ClusterStateMachineTest {
         assertThat(Samples.DISARM_PERIOD.remaining(AT.plus(elapsed))).isEqualTo(remaining);
     }
 
-    // ---- lease terms
 
     private static final LeaseTerms LONGER_LEASE_TERMS =
             new LeaseTerms(Duration.ofSeconds(5), Samples.LEASE_TERMS.renewal(), Samples.LEASE_TERMS.margin());

@@ -16,7 +16,10 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Which node begins a drill that is due, and when none does. */
+/**
+ * A drill tests failover by isolating a server. These tests cover which node starts a scheduled
+ * drill, and when the drill is skipped.
+ */
 class DrillScheduleTest {
     private static final Instant NOW = Instant.parse("2026-12-23T03:00:00Z");
     private static final DrillPlan PLAN =

@@ -24,7 +24,11 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** What a drill compares, and when there is none. */
+/**
+ * Tests failover drills. A drill isolates a server (stage {@code CUT}), waits for it to rejoin
+ * ({@code RETURNING}) and then ends ({@code BACK}). It compares each VM's actual outcome with the
+ * forecast.
+ */
 class DrillTest {
     private static final Present LOCKSTEP_VM = lockstepVm("twin", ALPHA, GAMMA);
     private static final ObservedClusterBuilder HEALTHY_CLUSTER =
@@ -35,7 +39,6 @@ class DrillTest {
                             LOCKSTEP_VM,
                             sharedDiskVm("db", BETA, 1024, 0));
 
-    /** Its second copy goes on, with the same memory. */
     private static final Present LOCKSTEP_VM_AFTER_TAKEOVER =
             new Running(LOCKSTEP_VM.vm(), new RunRight(LOCKSTEP_VM.vm().spec().name(), E8, GAMMA, I1));
 
@@ -116,7 +119,10 @@ class DrillTest {
                 .hasValueSatisfying(reason -> assertThat(reason).contains("web stays down", "VM web:"));
     }
 
-    /** Nothing would boot elsewhere, but a second copy would not come back. */
+    /**
+     * Disarming suspends automatic recovery. Even if no VM had to restart, the redundancy lost in
+     * the drill would not be restored.
+     */
     @Test
     void refusesWhileDisarmed() {
         assertThat(refusalReason(new ObservedClusterBuilder().withVms(sharedDiskVm("db", BETA, 1024, 0)).withDisarmPeriod(DISARM_PERIOD)))

@@ -72,7 +72,7 @@ class EncryptionStateMachineTest {
         assertIgnored(new EncryptionInput.ClosePlaintextPorts(List.of(ALPHA)));
     }
 
-    /** Its ports cannot be closed, and what others say to it encrypted nobody reads. */
+    /** A node that has lost its key cannot decrypt traffic, so it needs the plaintext ports. */
     @Test
     void forgettingKeyDisablesEncryption() {
         assertAccepted(new EncryptionInput.SetEnabled(true));
@@ -97,7 +97,10 @@ class EncryptionStateMachineTest {
                 .isInstanceOf(Rejected.class);
     }
 
-    /** The token crosses the network readably, and is good for the same answer again. */
+    /**
+     * The join token is sent in plaintext and stays valid for retries, so an eavesdropper could
+     * replay it.
+     */
     @Test
     void replayedJoinCannotReplaceKey() {
         assertAccepted(new EncryptionInput.SetEnabled(true));
@@ -111,7 +114,10 @@ class EncryptionStateMachineTest {
         assertThat(state.keyOf(BRAVO)).map(NodeKey::key).contains(KEY);
     }
 
-    /** Another node may have no WireGuard: whoever joins then has to speak readably to it. */
+    /**
+     * While the plaintext ports are open, some node may still lack WireGuard, so a new node must be
+     * able to use plaintext.
+     */
     @Test
     void newNodeStartsEncryptedOnlyIfPlaintextPortsAreClosed() {
         assertAccepted(new EncryptionInput.SetEnabled(true));

@@ -12,7 +12,10 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Nodes join with a token, leave, and get votes. */
+/**
+ * Tests how nodes join the cluster, leave it and become Raft voters. A node is either a server,
+ * which runs VMs, or a witness, which only votes.
+ */
 class MembershipStateMachineTest {
     private static final Instant START = Instant.parse("2026-12-01T12:00:00Z");
 
@@ -32,7 +35,6 @@ class MembershipStateMachineTest {
         assertThat(voterIds()).containsExactly("alpha", "bravo.2", "witness.3");
     }
 
-    /** A server joined before the witness, and gives it its vote. */
     @Test
     void witnessReplacesServerAsVoter() {
         createCluster();
@@ -184,7 +186,7 @@ class MembershipStateMachineTest {
         return members.nodes().stream().filter(Member::hasVote).map(Member::raftId).toList();
     }
 
-    /** Why it was refused; empty: it was not. */
+    /** Applies the input and returns the rejection message, if any. */
     private Optional<String> submit(MembershipInput input) {
         return switch (MembershipStateMachine.decide(members, now, input)) {
             case Decision.Accepted<MembershipEvent, Void>(var events, _) -> {

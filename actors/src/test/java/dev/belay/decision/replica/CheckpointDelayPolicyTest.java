@@ -12,7 +12,10 @@ import java.util.Set;
 import java.util.function.LongUnaryOperator;
 import org.junit.jupiter.api.Test;
 
-/** How often a VM in lockstep passes a checkpoint, with a budget of 400 ms. */
+/**
+ * Tests how the delay between COLO checkpoints adapts to the time for which each checkpoint pauses
+ * the guest. The budget is the preferred delay.
+ */
 class CheckpointDelayPolicyTest {
     private static final Duration BUDGET = Duration.ofMillis(400);
     private static final Bounds BOUNDS = new Bounds(Duration.ofMillis(100), Duration.ofSeconds(1));
@@ -26,9 +29,8 @@ class CheckpointDelayPolicyTest {
     }
 
     /**
-     * The delays that come up once it has settled.
-     *
-     * @param pauseForDelay of a guest, by the delay
+     * Returns the delays that occur once the policy has converged.
+     * @param pauseForDelay maps a delay to the resulting checkpoint pause, both in milliseconds
      */
     private static Set<Long> steadyStateDelays(LongUnaryOperator pauseForDelay) {
         var delay = BUDGET;
@@ -42,7 +44,7 @@ class CheckpointDelayPolicyTest {
         return delays;
     }
 
-    /** Shorter pauses are for the guest to run, and not for more checkpoints. */
+    /** Short pauses must not lead to more frequent checkpoints. */
     @Test
     void usesFullBudgetWhenPausesAreShort() {
         for (var pause : List.of(1, 5, 30, 50, 100, 200)) {

@@ -12,7 +12,7 @@ class PeerSilenceDetectorTest {
         return Duration.ofMillis(millis);
     }
 
-    /** As if looked at every 100 ms. */
+    /** Checks every 100 ms until the peer becomes silent or the end time is reached. */
     private static PeerSilenceDetector.CheckResult checkRepeatedly(PeerSilenceDetector detector, int fromMillis, int toMillis) {
         var result = new PeerSilenceDetector.CheckResult(detector, false);
         for (int now = fromMillis; now <= toMillis; now += 100) {
@@ -49,7 +49,10 @@ class PeerSilenceDetectorTest {
         assertThat(checkRepeatedly(afterReport.onHeartbeat(at(800)), 800, 3000).becameSilent()).isTrue();
     }
 
-    /** A process that was stopped for a second has a second of beats in its queue. */
+    /**
+     * If the local process was paused, the peer's heartbeats may still be waiting in the receive
+     * queue.
+     */
     @Test
     void restartsTimeoutAfterLocalPause() {
         var result = PeerSilenceDetector.startingAt(at(0)).check(at(1000), TIMEOUT);

@@ -44,7 +44,11 @@ import java.util.Optional;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** What each order does where a replica stands: epoch 7 matters here, 6 is older and 8 newer. */
+/**
+ * Tests how a replica (one VM's instance on a server) handles each command in each phase. Every
+ * instance has a {@code RunRight} with an increasing epoch; the replica under test has epoch 7. A
+ * server never starts an epoch at or below its persisted epoch floor.
+ */
 class ReplicaCommandHandlingTest {
     private static final RunRight OLDER_RUN_RIGHT = runRightAt(E6);
     private static final RunRight NEWER_RUN_RIGHT = runRightAt(E8);
@@ -75,7 +79,10 @@ class ReplicaCommandHandlingTest {
         return new CleaningUp(ALPHA_REPLICA, START_FAILED_REPORT, inProgress);
     }
 
-    /** With a live lease, and the hypervisor has what runs. */
+    /**
+     * Returns a context in which the lease is valid and the hypervisor's status matches the given
+     * state.
+     */
     private static ReplicaContext contextFor(ReplicaState state) {
         return new ReplicaContext(true, state.phase() instanceof Running, Optional.empty());
     }
@@ -248,7 +255,10 @@ class ReplicaCommandHandlingTest {
                     STARTING, new ReplicaInput.CommandReceived(new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
         }
 
-        /** A half that is told so of another pair would vouch for the wrong one. */
+        /**
+         * Once lockstep is recorded, the two replicas extend each other's deadlines. That must not
+         * happen with the wrong peer.
+         */
         @Test
         void recordsLockstepOnlyForCurrentPeer() {
             var primary = runningAs(new Primary(BETA_REPLICA));
@@ -299,7 +309,6 @@ class ReplicaCommandHandlingTest {
         }
     }
 
-    // ---- two servers
 
     private static Phase runningAs(PairRole role) {
         return new Running(ALPHA_REPLICA, "pid 1", Optional.empty(), role);

@@ -44,13 +44,19 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
+/**
+ * Tests how a server manages a replica, which is its instance of one VM.
+ *
+ * <p>Each instance has a {@code RunRight} with an increasing epoch (E6, E7 and so on). The server
+ * never starts an epoch at or below its epoch floor. A primary replica can sync with a secondary on
+ * another server to form a pair, and "goes solo" when it continues without that peer.
+ */
 class ReplicaStateMachineTest {
     private static final RunRight OLDER_RUN_RIGHT =
             new RunRight(WEB, E6, ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation());
     private static final RunRight NEWER_RUN_RIGHT =
             new RunRight(WEB, E8, ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation());
 
-    /** Of a pair in which this server has the second one. */
     private static final RunRight REMOTE_PRIMARY = new RunRight(WEB, E6, GAMMA, I1);
 
     private static final Epoch E9 = E8.next();
@@ -63,7 +69,10 @@ class ReplicaStateMachineTest {
         return new ReplicaState(WEB, epochFloor, phase);
     }
 
-    /** With a live lease, and the hypervisor has what runs. */
+    /**
+     * Returns a context in which the lease is valid and the hypervisor's status matches the given
+     * state.
+     */
     private static ReplicaContext contextFor(ReplicaState state) {
         return new ReplicaContext(true, state.phase() instanceof Running, Optional.empty());
     }
@@ -72,7 +81,7 @@ class ReplicaStateMachineTest {
         return new ReplicaInput.CommandReceived(new VmAction.StartReplica(runRight, SPEC, DiskHistory.HAS_RUN));
     }
 
-    /** From one input to the next; the commands of the last. */
+    /** Applies the inputs in order and returns the last transition. */
     private static Transition<ReplicaState, ReplicaCommand> applyInputs(
             ReplicaState initial, ReplicaInput... inputs) {
         var transition = Transition.<ReplicaState, ReplicaCommand>of(initial);
@@ -94,7 +103,7 @@ class ReplicaStateMachineTest {
 
     @Test
     void doesNotStartSameEpochAgainAfterNodeRestart() {
-        // The process of the node is new, and adoption found nothing.
+        // The node process has restarted and found no replica to reattach to.
         var transition = applyInputs(ReplicaState.of(WEB, E7), start(ALPHA_REPLICA));
         assertThat(transition.state().phase()).isEqualTo(new Absent());
         assertThat(transition.commands())
@@ -200,7 +209,7 @@ class ReplicaStateMachineTest {
         assertThat(transition.commands()).containsExactly(new NotifyEntity(panicked));
     }
 
-    // ---- two servers
+    // ---- Pairs
 
     private static ReplicaState unpaired() {
         return stateOf(E7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty()));
@@ -231,7 +240,7 @@ class ReplicaStateMachineTest {
                 .isInstanceOf(NotifyEntity.class);
     }
 
-    /** A process that came up since knows no more than its hypervisor. */
+    /** The state machine cannot answer from its own state, which is lost when the node restarts. */
     @Test
     void asksHypervisorWhetherSecondaryIsInLockstep() {
         for (var address : List.of(Optional.of(PAIR_ADDRESS), Optional.<PairAddress>empty())) {
@@ -295,7 +304,10 @@ class ReplicaStateMachineTest {
                         notification -> assertThat(notification.report()).isInstanceOf(VmInput.SyncFailed.class));
     }
 
-    /** Its guest may stand still: that it is over is not said before it goes on. */
+    /**
+     * The guest may still be paused. It resumes only by going solo, so the report is repeated until
+     * then.
+     */
     @Test
     void keepsReportingLostPeerWhenFailedSyncCannotBeRolledBack() {
         var syncFailed = new ReplicaInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs", false);
@@ -324,7 +336,7 @@ class ReplicaStateMachineTest {
                 .isEmpty();
     }
 
-    /** The order to raise was held up on its way, and the pair is given up. */
+    /** The sync command was delayed and arrives after the pair has been abandoned. */
     @Test
     void doesNotSyncWithAbandonedSecondary() {
         var transition =
@@ -396,7 +408,7 @@ class ReplicaStateMachineTest {
         assertThat(solo.commands()).containsExactly(new NotifyEntity(diskFailed));
     }
 
-    /** How far it is the hypervisor knows: it answers the same. */
+    /** The hypervisor tracks the sync's progress, so repeating the command is safe. */
     @Test
     void resumesSyncAfterNodeRestart() {
         var transition =
@@ -408,7 +420,7 @@ class ReplicaStateMachineTest {
                 .containsExactly(new ReplicaCommand.Sync(ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS));
     }
 
-    // ---- every state with every input
+    // ---- Every state with every input
 
     private static Phase runningWithLostPeer(ReplicaState.PairRole role) {
         return new Running(
@@ -447,7 +459,7 @@ class ReplicaStateMachineTest {
         }
         phases.forEach(phase -> states.add(stateOf(E7, phase)));
         phases.forEach(phase -> states.add(stateOf(E8, phase)));
-        // Found by a process that knows no floor.
+        // A replica that was discovered without a persisted epoch floor.
         states.add(stateOf(Epoch.NONE, new Running(ALPHA_REPLICA, "pid 1", Optional.empty())));
         return states.stream();
     }

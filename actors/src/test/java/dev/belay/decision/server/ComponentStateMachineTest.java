@@ -8,7 +8,7 @@ import dev.belay.decision.Component.Kind;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** When it is told that a part of a server got worse or better. */
+/** Tests when the reported health of a hardware component follows its sensor readings. */
 class ComponentStateMachineTest {
     private static final int RECOVERY_POLLS = ComponentStateMachine.RECOVERY_POLLS;
 

@@ -30,6 +30,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
+/**
+ * Tests how a server joins and leaves the cluster. Each admission gives the server a new
+ * incarnation (generation number: I1, I2, I3). Before that, the server must clean up its previous
+ * incarnation by killing all of its VMs.
+ */
 class IncarnationStateMachineTest {
     private static Transition<IncarnationState, IncarnationCommand> decide(
             IncarnationState state, IncarnationInput input) {
@@ -52,7 +57,7 @@ class IncarnationStateMachineTest {
     }
 
     /**
-     * What lies there of VMs' disks is of an earlier cluster, of which the journal knows nothing.
+     * If the cluster has no record of the server, any VM disks on it belong to an earlier cluster.
      */
     @Test
     void newServerSetsExistingDisksAside() {
@@ -65,7 +70,10 @@ class IncarnationStateMachineTest {
         }
     }
 
-    /** It may be known to the journal, or not: that decides what becomes of its old disks. */
+    /**
+     * Only the reply to a join request shows whether old disks must be set aside. The server
+     * therefore persists nothing, and repeats the request at its next start.
+     */
     @Test
     void shutdownBeforeFirstAdmissionDefersDecisionAboutOldDisks() {
         var finalCleanup = decide(new Joining(Incarnation.NONE, false), new IncarnationInput.Leave());
@@ -156,7 +164,10 @@ class IncarnationStateMachineTest {
                 .isEqualTo(new CleaningUp(I2, I3, true));
     }
 
-    /** It is late: all that was there then has ended, or it was told to go on since. */
+    /**
+     * The command is late: the incarnation has already been cleaned up, or has been readmitted
+     * since.
+     */
     @Test
     void ignoresStaleCleanupCommand() {
         assertIgnored(new Joining(I2, false), new IncarnationInput.CleanUp(I1, true));
@@ -201,7 +212,7 @@ class IncarnationStateMachineTest {
         }
     }
 
-    // ---- every state with every input
+    // ---- Every state with every input
 
     static Stream<IncarnationState> states() {
         var states = new ArrayList<IncarnationState>();
@@ -266,7 +277,10 @@ class IncarnationStateMachineTest {
                 .containsExactly(new Persist(I2, true), new IncarnationCommand.SignOff(I2));
     }
 
-    /** Its supervisor may start it again while the system stops: it would get VMs, and die. */
+    /**
+     * The service manager may restart Belay while the OS is shutting down. If the server rejoined
+     * then, it would receive VMs just before it powers off.
+     */
     @Test
     void doesNotRejoinAfterSignOff() {
         var signedOff = new IncarnationState.Left(I2);

@@ -10,6 +10,7 @@ import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+/** Tests how a node detects that it is cut off from all other servers. */
 class IsolationCheckTest {
     private static final ServerLiveness.Moment NOW = new ServerLiveness.Moment(Duration.ZERO, Instant.EPOCH);
     private static final ServerLiveness HEALTHY_SERVER = ServerLiveness.initial(NOW).withHeartbeatStatus(true, NOW);

@@ -32,7 +32,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Servers that flap, vanish together, or are said to be off. */
+/**
+ * Tests the limits on automatic action against a server. Maintenance mode exempts planned outages.
+ * Quarantine applies to a server that fails repeatedly. Fencing (excluding a failed server) is
+ * suspended when most servers fail at once, unless an operator confirms that the server is powered
+ * off.
+ */
 class ServerDampingTest {
     private static final FailureHistory QUARANTINED = new FailureHistory(3, List.of(1L, 2L, 3L), true);
 
@@ -133,7 +138,7 @@ class ServerDampingTest {
             assertThat(maintenance()).map(ServerState.Maintenance::restartVms).contains(true);
         }
 
-        /** Five reboots for one firmware are no reason to distrust it. */
+        /** Repeated reboots, as for a firmware update, must not cause a quarantine. */
         @Test
         void rebootsDoNotEndMaintenanceOrCountAsFailures() {
             submit(new ServerInput.BeginMaintenance(false));
@@ -194,7 +199,10 @@ class ServerDampingTest {
                     .contains(new ServerAction.ScheduleCoolDown(incarnation()));
         }
 
-        /** Its life goes on, so nothing else would ever begin to count. */
+        /**
+         * A server that was only suspected of failure never has to rejoin, so its cooldown must
+         * start when it responds again.
+         */
         @Test
         void beginsAfterRepeatedSuspicions() {
             for (int round = 0; round < 4; round++) {
@@ -229,7 +237,10 @@ class ServerDampingTest {
             assertThat(failures()).isEqualTo(new FailureHistory(3, List.of(2L, 3L), false));
         }
 
-        /** As after a power cut of everything: nobody saw it missing. */
+        /**
+         * This happens after a cluster-wide power failure, when no node was up to detect the
+         * outage.
+         */
         @Test
         void undetectedRebootDoesNotCountAsFailure() {
             for (int round = 0; round < 5; round++) {
@@ -297,7 +308,6 @@ class ServerDampingTest {
             assertThat(submit(new ServerInput.EndQuarantine())).isInstanceOf(Ignored.class);
         }
 
-        /** Two losses and an operator's word: the next one is the first. */
         @Test
         void endQuarantineClearsFailuresEvenWhenNotQuarantined() {
             state = LIVE.with(new FailureHistory(2, List.of(1L, 2L), false));

@@ -5,7 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.model.Incarnation;
 
-/** What holds of each decision about a server, whatever led to it. */
+/**
+ * Invariants that every accepted decision of the server state machine must satisfy.
+ *
+ * <p>A server gets a new incarnation (generation number) each time it is admitted to the cluster.
+ * That requires a fencing proof, which is evidence that the previous incarnation no longer runs any
+ * VM.
+ */
 public final class ServerDecisionInvariants {
     private ServerDecisionInvariants() {}
 
@@ -50,7 +56,10 @@ public final class ServerDecisionInvariants {
         }
     }
 
-    /** Whoever else it reaches does not take it, so no two machines live as one incarnation. */
+    /**
+     * Checks that an admission is tied to the boot ID in the join request. Otherwise two machines
+     * could share an incarnation.
+     */
     private static void checkAdmission(ServerState after, ServerInput input, ServerAction action) {
         if (action instanceof ServerAction.NotifyAdmitted(var admittedServer)) {
             assertThat(after)

@@ -37,7 +37,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** What proves that nothing of a server runs, what voids that, and what a join tells besides. */
+/**
+ * Tests fencing proofs, which show that one incarnation (generation) of a server no longer runs any
+ * VM. Also tests which status reports from a server are stored.
+ */
 class ServerFencingProofTest {
     private static final ServerInput AGENT_CONFIRMED_OFF = new ServerInput.FenceAgentFinished(I2, true, "off");
     private static final ServerInput OPERATOR_CONFIRMED_OFF = new ServerInput.ConfirmOff(I2, false);
@@ -59,7 +62,10 @@ class ServerFencingProofTest {
         return new ServerInput.Join("boot-b", 4096, I2, isCleanedUp, LEASE_TERMS, Optional.of(qemu));
     }
 
-    /** A lease that is over proves nothing about one of two in lockstep (safety.md 14). */
+    /**
+     * A power-off confirmation is still useful at this point. A VM that runs on two servers in
+     * lockstep can keep running without a lease (safety.md 14).
+     */
     @Nested
     class AfterLeaseExpiry {
         @Test
@@ -109,7 +115,9 @@ class ServerFencingProofTest {
                         voided -> assertThat(voided.reason()).contains(confirmedBy));
     }
 
-    /** It was waited out on the waiter's own clock: that somebody speaks late changes nothing. */
+    /**
+     * A message from the server shows that it is powered on, but its lease has expired nonetheless.
+     */
     @Test
     void joinRequestDoesNotVoidProofByLeaseExpiry() {
         assertThat(decide(FENCED, join("boot-b", I2, false)))

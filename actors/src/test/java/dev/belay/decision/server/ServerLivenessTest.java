@@ -18,12 +18,16 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
+/**
+ * Tests when a server is declared lost. The inputs are cluster heartbeats and probes of two ports:
+ * the port of the Belay node process, and the port of the replicas (VM processes).
+ */
 class ServerLivenessTest {
     private static final Timeouts TIMEOUTS =
             new Timeouts(Duration.ofMillis(300), Duration.ofMillis(2500), Duration.ofSeconds(15));
     private static final ServerName ALPHA = new ServerName("alpha");
 
-    /** A history, told in milliseconds. */
+    /** Records observations of a server. All times are in milliseconds. */
     private static final class Timeline {
         private ServerLiveness liveness = ServerLiveness.initial(moment(0));
 
@@ -43,7 +47,7 @@ class ServerLivenessTest {
             return this;
         }
 
-        /** The same again and again, every 100 ms. */
+        /** Records the same probe results every 100 ms. */
         Timeline probeRepeatedly(long from, long to, ConnectResult nodeResult, ConnectResult replicaResult) {
             for (long at = from; at <= to; at += 100) {
                 probe(at, nodeResult, replicaResult);
@@ -151,7 +155,8 @@ class ServerLivenessTest {
                             .probeRepeatedly(1000, 2000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
                             .heartbeats(1800, false)
                             .probeRepeatedly(2100, 16_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
-            // As long as two nodes may need to find each other again after a long cut.
+            // The timeout covers the time that two nodes may need to reconnect after a long
+            // partition.
             assertThat(timeline.verdictAt(152_100)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(152_101)).isEqualTo(Verdict.Lost.class);
             assertThat(timeline.evidence())
@@ -182,7 +187,10 @@ class ServerLivenessTest {
             assertThat(timeline.verdictAt(16_001)).isEqualTo(Verdict.Lost.class);
         }
 
-        /** It had joined through a node that was taken out, and has noticed that. */
+        /**
+         * A node process restarts itself if its seed node turns out to have been removed from the
+         * cluster.
+         */
         @Test
         void processThatRestartsToRejoinGetsGracePeriod() {
             var timeline =
@@ -281,7 +289,7 @@ class ServerLivenessTest {
         timeline.probe(60_100, ConnectResult.ANSWERED, ConnectResult.SILENT);
         assertThat(timeline.verdictAt(60_100)).isEqualTo(Verdict.Wait.class);
 
-        // It was taken out of the cluster, hears of it and starts anew.
+        // The node is notified that it was removed from the cluster, and restarts.
         timeline.probeRepeatedly(60_500, 62_000, ConnectResult.REFUSED, ConnectResult.ANSWERED);
         assertThat(timeline.verdictAt(62_000)).isEqualTo(Verdict.Wait.class);
         timeline.probeRepeatedly(62_100, 75_100, ConnectResult.ANSWERED, ConnectResult.SILENT)
@@ -304,7 +312,6 @@ class ServerLivenessTest {
                                                                                 replicaResult)))));
     }
 
-    /** One sight of anything loses nobody, and nothing that stays away is waited for for ever. */
     @ParameterizedTest
     @MethodSource("allObservations")
     void serverIsLostAfterTimeoutButNeverAfterSingleProbe(

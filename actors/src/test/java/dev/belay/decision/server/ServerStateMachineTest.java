@@ -33,7 +33,14 @@ import java.util.Optional;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** One example per rule of a server's life. */
+/**
+ * Tests the lifecycle of a server.
+ *
+ * <p>Each admission to the cluster gives the server a new incarnation (generation number: I1, I2,
+ * I3). A lost server is fenced, and its VMs may start elsewhere once there is a fencing proof:
+ * evidence that the incarnation runs no VMs. Examples are lease expiry, a power-off by a fence
+ * agent, and a cleanup in which the server kills its own VMs.
+ */
 public class ServerStateMachineTest {
     public static final Server SERVER =
             new Server(ALPHA, I2, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
@@ -163,7 +170,7 @@ public class ServerStateMachineTest {
             assertThat(Samples.applyServerEvents(stateWithVoidedProof, decision.events())).isInstanceOf(Fenced.class);
         }
 
-        /** Its reboot, or its own word that it ended all, is as good. */
+        /** A reboot or a confirmed cleanup also proves that the old incarnation runs nothing. */
         @Test
         void rejoinAfterRebootOrCleanupDoesNotVoidProof() {
             assertThat(decide(FENCED_BY_AGENT, join("boot-c", I2, false)))
@@ -214,7 +221,10 @@ public class ServerStateMachineTest {
                                     List.of(new ServerAction.RequestCleanup(ALPHA, I2, false))));
         }
 
-        /** Another machine with a copy of its disk has another boot, too. */
+        /**
+         * A new boot ID does not prove a reboot: it may come from another machine with a copy of
+         * the server's disk.
+         */
         @Test
         void joinWithSameIncarnationFromAnotherBootRequiresCleanup() {
             assertThat(SERVER.admits("boot-c", Samples.LEASE_TERMS)).isFalse();
@@ -225,7 +235,10 @@ public class ServerStateMachineTest {
                                     List.of(new ServerAction.RequestCleanup(ALPHA, I2, true))));
         }
 
-        /** The node has rebooted since; its own joins name the incarnation before. */
+        /**
+         * The cluster admitted I2, but the server rebooted before it received that reply. Its join
+         * requests therefore still carry I1.
+         */
         @Test
         void admitsRebootedServerThatMissedItsPreviousAdmission() {
             IncarnationState nodeState = new IncarnationState.Joining(I1, true);
@@ -344,7 +357,10 @@ public class ServerStateMachineTest {
         }
     }
 
-    /** Whoever waits may have shorter terms, or be the last to hear of longer ones. */
+    /**
+     * The wait is based on the lease terms (duration and margin) recorded for the lost server. The
+     * node that waits may be configured with a shorter lease.
+     */
     @Nested
     class LeaseExpiryWait {
         private static final LeaseTerms LONGER_LEASE_TERMS = Samples.LONGER_LEASE_TERMS;
@@ -483,7 +499,7 @@ public class ServerStateMachineTest {
             assertThat(decision.events()).isEmpty();
         }
 
-        /** And nobody is switched off again who may be back already. */
+        /** The fence agent is not called again, because the server may already have rebooted. */
         @Test
         void recoveryRestartsWaitForLeaseExpiry() {
             assertThat(ServerStateMachine.pendingActions(FENCING))

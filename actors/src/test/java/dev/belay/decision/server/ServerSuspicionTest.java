@@ -29,7 +29,11 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** A server that does not answer, while its lease is waited out. */
+/**
+ * A server that stops responding first becomes suspect. If it has not responded by the time its
+ * lease expires, it is fenced, which allows its VMs to start elsewhere. Each suspicion has a number
+ * that identifies its wait.
+ */
 class ServerSuspicionTest {
     private static final List<Evidence> EVIDENCE =
             List.of(new Evidence(AT, "witness", "no heartbeats from alpha"));
@@ -84,7 +88,7 @@ class ServerSuspicionTest {
         assertThat(decide(SUSPECT, new ServerInput.Responded(I1))).isInstanceOf(Ignored.class);
     }
 
-    /** It may have been held up on its way, and its server dead since. */
+    /** The join request may have been delayed, and the server may have failed since sending it. */
     @Test
     void joinDoesNotEndSuspicion() {
         assertThat(decide(SUSPECT, join("boot-b", I2, false))).isInstanceOf(Ignored.class);
@@ -115,7 +119,7 @@ class ServerSuspicionTest {
                 .contains(new ServerAction.CallFenceAgent(ALPHA, I2));
     }
 
-    /** The lease may have been renewed between the two. */
+    /** The lease may have been renewed between the two suspicions. */
     @Test
     void ignoresLeaseExpiryOfEarlierSuspicion() {
         assertThat(decide(SUSPECT, leaseExpired(6, Optional.of(LOST)))).isInstanceOf(Ignored.class);

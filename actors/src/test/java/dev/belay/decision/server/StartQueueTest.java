@@ -18,7 +18,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** In which order a server starts what it was told to. */
+/**
+ * Tests the order in which a server starts its VMs. The queue helpers return the names of the VMs
+ * whose start commands are dispatched.
+ */
 class StartQueueTest {
     private static final Duration HALF_TIMEOUT = StartQueue.SLOT_TIMEOUT.dividedBy(2);
 
@@ -97,7 +100,7 @@ class StartQueueTest {
         assertThat(enqueue(startCommand("c", 5))).isEmpty();
     }
 
-    /** A disk that is still locked, say, by the server that was lost. */
+    /** For example, a start is slow if a failed server still holds the lock on the VM's disk. */
     @Test
     void slowStartReleasesSlotAfterTimeout() {
         enqueue(startCommand("stuck", 5));
@@ -111,7 +114,10 @@ class StartQueueTest {
         assertThat(enqueue(startCommand("db", 5))).isEmpty();
     }
 
-    /** Its entity repeats the order until it is answered. */
+    /**
+     * A start command is resent until it gets a reply. A waiting VM keeps its position, and the
+     * command for a started VM bypasses the queue.
+     */
     @Test
     void repeatedCommandIsNotQueuedTwice() {
         enqueue(startCommand("web", 5));
@@ -163,8 +169,8 @@ class StartQueueTest {
     }
 
     /**
-     * Whatever comes in whatever order: all start, no more at a time than twice what the server
-     * bears, and none while a more important one waits.
+     * Checks random interleavings: every VM starts, concurrency never exceeds twice the limit, and
+     * no VM starts while a higher-priority VM is waiting.
      */
     @ParameterizedTest
     @ValueSource(ints = {1, 2, 5})

@@ -18,6 +18,10 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
+/**
+ * When a server's uplink (its NIC to the client network) fails, the server tunnels its guests'
+ * traffic through another server. That server is the lender, and it tracks each tunnel as a loan.
+ */
 class UplinkFailoverStateMachineTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");

@@ -12,6 +12,11 @@ import java.time.Instant;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Counts how many servers vanished (became unreachable) at about the same time as alpha, out of a
+ * total. A high count points to a network failure, in which case alpha must not be treated as
+ * failed.
+ */
 class VanishedServerCountTest {
     private static final Duration WINDOW = Duration.ofSeconds(10);
     private static final Map<ServerName, ServerState> ALL_LIVE =
@@ -55,14 +60,19 @@ class VanishedServerCountTest {
                 .isEqualTo(new VanishedServerCount(1, 2));
     }
 
-    /** A network is mended wire by wire: the last one to answer is not lost alone. */
+    /**
+     * A network recovers one link at a time. The last server to reconnect must not look like the
+     * only server that failed.
+     */
     @Test
     void recentlyReturnedServerCountsAsVanished() {
         assertThat(countWithBeta(afterOutage(75, 90))).isEqualTo(new VanishedServerCount(2, 3));
         assertThat(countWithBeta(afterOutage(75, 89))).isEqualTo(new VanishedServerCount(1, 3));
     }
 
-    /** The other one of a pair of servers that was slow for a moment delays nothing for long. */
+    /**
+     * A server that was only briefly slow must not delay the failover of another server for long.
+     */
     @Test
     void shortOutageStopsCountingSoonAfterItEnds() {
         assertThat(countWithBeta(97, afterOutage(96, 98))).isEqualTo(new VanishedServerCount(2, 3));
@@ -85,7 +95,7 @@ class VanishedServerCountTest {
                 .isEqualTo(new VanishedServerCount(2, 3));
     }
 
-    /** A failure detector that erred. */
+    /** The missing heartbeats were a false alarm of the failure detector. */
     @Test
     void serverThatKeptRespondingToProbesDoesNotCount() {
         var responding = withProbeResult(HEALTHY, ConnectResult.ANSWERED, 2);
@@ -104,7 +114,7 @@ class VanishedServerCountTest {
         assertThat(countWithBeta(afterOutage(50, 99))).isEqualTo(new VanishedServerCount(1, 3));
     }
 
-    /** Beside one that went at 80 and has not come back at 100. */
+    /** Returns the count at second 100, given that alpha has been unreachable since second 80. */
     private static VanishedServerCount countWithBeta(ServerLiveness beta) {
         return countWithBeta(80, beta);
     }
@@ -113,7 +123,10 @@ class VanishedServerCountTest {
         return count(Map.of(ALPHA, lostAt(alphaLossSecond), BETA, beta, GAMMA, HEALTHY), ALL_LIVE);
     }
 
-    /** Its process answers again before it is a member. */
+    /**
+     * Returns a server that answers probes again after an outage but has not rejoined the cluster
+     * yet.
+     */
     private static ServerLiveness afterOutage(int lossSecond, int returnSecond) {
         return withProbeResult(withProbeResult(lostAt(lossSecond), ConnectResult.SILENT, lossSecond), ConnectResult.ANSWERED, returnSecond);
     }

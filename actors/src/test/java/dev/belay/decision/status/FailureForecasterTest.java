@@ -13,7 +13,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import dev.belay.decision.status.VmForecast.Outcome;
 import org.junit.jupiter.api.Test;
 
-/** The forecast, by the decisions that would be taken. */
+/** Tests the forecast of what would happen to each VM if a server failed. */
 class FailureForecasterTest {
     private static final ObservedClusterBuilder CLUSTER =
             new ObservedClusterBuilder()
@@ -47,7 +47,7 @@ class FailureForecasterTest {
                 .allSatisfy(vmForecast -> assertThat(vmForecast.secondCopyServer()).isPresent());
     }
 
-    /** There is room for one of them, and the one of higher priority gets it. */
+    /** Only one of alpha's two VMs fits elsewhere, so the VM with the higher priority is placed. */
     @Test
     void doesNotAssignSameCapacityTwice() {
         var forecast =
@@ -75,7 +75,10 @@ class FailureForecasterTest {
                 .satisfies(vmForecast -> assertThat(vmForecast.outcome()).isEqualTo(Outcome.STANDS_STILL));
     }
 
-    /** Nobody fences a server then, but pairs need no fencing. */
+    /**
+     * Disarming the cluster suspends automatic restarts. A lockstep VM needs no restart, because it
+     * is already running on a second server.
+     */
     @Test
     void onlyLockstepVmsRecoverWhileDisarmed() {
         var forecast =

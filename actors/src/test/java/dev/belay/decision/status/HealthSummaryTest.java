@@ -18,7 +18,10 @@ import dev.belay.model.VmName;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** The one glance: a sentence, and a line for each cause. */
+/**
+ * Tests the cluster's health summary, which consists of a sentence and a list of concerns
+ * (problems), one per root cause.
+ */
 class HealthSummaryTest {
     private static final VmName WEB = new VmName("web");
     private static final VmName LOCKSTEP_VM = new VmName("twin");
@@ -41,7 +44,10 @@ class HealthSummaryTest {
         assertThat(status.needsAttention()).isFalse();
     }
 
-    /** With one of three votes gone, no VM survives the next loss, wherever it runs. */
+    /**
+     * One of three voters is down. Another failure would break the quorum, so no VM counts as
+     * protected.
+     */
     @Test
     void lostServerCausesSingleConcernThatListsAllAffectedVms() {
         var status =

@@ -43,7 +43,10 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Three servers that vote, and VMs on them, as a node sees them. */
+/**
+ * Builds an {@link ObservedCluster} for tests. The cluster has three servers (alpha, beta and
+ * gamma), all of which are Raft voters.
+ */
 public final class ObservedClusterBuilder {
     private static final int SERVER_MEMORY_MIB = 8192;
 
@@ -66,7 +69,7 @@ public final class ObservedClusterBuilder {
         return this;
     }
 
-    /** Boots anywhere, as its disk is shared. */
+    /** Returns a running VM with a shared disk, which can restart on any server. */
     public static Present sharedDiskVm(String name, ServerName server, int memoryMiB, int priority) {
         var spec =
                 Samples.spec(new VmName(name), DiskKind.SHARED)
@@ -76,7 +79,7 @@ public final class ObservedClusterBuilder {
                 Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E7), runRight(spec, E7, server));
     }
 
-    /** Has a copy of its disk on another server. */
+    /** Returns a running VM whose disk is mirrored to another server. */
     public static Present mirroredVm(String name, ServerName server, ServerName mirrorServer) {
         var spec = Samples.spec(new VmName(name), DiskKind.MIRRORED);
         var vm =

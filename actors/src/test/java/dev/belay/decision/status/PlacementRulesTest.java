@@ -36,7 +36,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Anti-affinity, start order and spreading, and how what-if predicts them. */
+/** Tests anti-affinity, start order and rebalancing, and how failure forecasts reflect them. */
 class PlacementRulesTest {
     private static final VmName DB = new VmName("db");
     private static final VmSpec APP = spec("app").withAfter(List.of(DB));

@@ -6,7 +6,10 @@ import dev.belay.decision.upgrade.RestartRules.Vm;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** UpdateCommandTest covers the other rules. */
+/**
+ * Tests the preconditions for restarting a node during an update. {@code UpdateCommandTest} covers
+ * further cases.
+ */
 class RestartRulesTest {
     @Test
     void refusesUpdateWhileFailoverIsDisarmed() {

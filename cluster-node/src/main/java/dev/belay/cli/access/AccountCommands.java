@@ -22,11 +22,11 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code belay user …} and {@code belay token …}: whom the cluster lets in. */
+/** Implements {@code belay user} and {@code belay token}, which manage access to the cluster. */
 public final class AccountCommands {
     private AccountCommands() {}
 
-    /** What somebody may do. */
+    /** The options that define the permissions of a user or token. */
     static final class RoleOptions {
         @Option(
                 names = "--role",
@@ -125,7 +125,7 @@ public final class AccountCommands {
                             .formatted(invitation.path("api").asText()));
         }
 
-        /** The node's address, as short as it may be typed. */
+        /** Returns the node's URL, omitting the scheme if it is HTTPS. */
         private static String shortAddress(JsonNode invitation) {
             var api = URI.create(invitation.path("api").asText());
             return "https".equals(api.getScheme()) ? api.getRawAuthority() : api.toString();

@@ -35,7 +35,10 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code belay login}: from then on this user's commands ask that node. */
+/**
+ * Implements {@code belay login}. It saves the session locally, and the user's later commands
+ * connect to the same node by default.
+ */
 @Command(
         name = "login",
         description = {
@@ -104,7 +107,7 @@ public final class LoginCommand implements Callable<Integer> {
                         : URI.create("%s://%s:%d".formatted(uri.getScheme(), uri.getHost(), DEFAULT_PORT));
             }
         } catch (IllegalArgumentException e) {
-            // The exception below tells it.
+            // Reported by the exception below.
         }
         throw new ParameterException(
                 spec.commandLine(),
@@ -121,8 +124,9 @@ public final class LoginCommand implements Callable<Integer> {
     }
 
     /**
-     * The certificate that the node has made itself, if it shows one. Its fingerprint is part of
-     * the word that somebody was given; otherwise they have to compare it.
+     * Returns the fingerprint of the node's self-signed certificate, if it uses one. The
+     * fingerprint comes from the invitation code, {@code --fingerprint} or an earlier login.
+     * Otherwise the user must confirm it.
      */
     private Optional<Fingerprint> certificateToPin(URI node, BufferedReader stdin) throws IOException {
         if (!node.getScheme().equals("https")) {
@@ -193,7 +197,8 @@ public final class LoginCommand implements Callable<Integer> {
             body.put("name", user.isPresent() ? user.get() : promptLine(stdin, "Name: "));
             body.put("password", readPassword(stdin, "Password: "));
         } else {
-            // Nodes of 0.2.0 refuse the fingerprint after the dot.
+            // An invitation code may end in ".FINGERPRINT". Strip that suffix, because Belay 0.2.0
+            // nodes reject it.
             body.put("invitation", invitationCode.replaceFirst("\\..*", ""));
             body.put("password", readNewPassword(stdin));
         }
@@ -213,7 +218,7 @@ public final class LoginCommand implements Callable<Integer> {
         return InetAddress.getByName(node.getHost()).isLoopbackAddress();
     }
 
-    /** Names somebody and their role, as in "ada, operator of web*". */
+    /** Formats the user's name and role, as in "ada, operator of web*". */
     static String describeUser(JsonNode session) {
         var vmNames = TextTable.join(session.path("vms"));
         return "%s, %s%s"
@@ -231,7 +236,7 @@ public final class LoginCommand implements Callable<Integer> {
         return " for %d days".formatted(remaining.plusHours(12).toDays());
     }
 
-    /** Somebody who types; empty: a program writes to this one. */
+    /** Returns the console, or empty if the command is not running interactively. */
     private static Optional<Console> terminal() {
         return Optional.ofNullable(System.console()).filter(Console::isTerminal);
     }

@@ -5,7 +5,7 @@ import dev.belay.cli.common.Environment;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 
-/** {@code belay logout}: ends the login that {@link LoginCommand} began. */
+/** Implements {@code belay logout}, which ends the session that {@link LoginCommand} created. */
 @Command(
         name = "logout",
         description = "Log out: revoke your session and remove it from this machine.")
@@ -18,7 +18,8 @@ public final class LogoutCommand extends ApiCommand implements Callable<Integer>
     @Override
     public Integer call() {
         return connection.run(session -> {
-            // Also when that node is gone, or has ended the login itself.
+            // Delete the saved login first, in case the node is down or has already ended the
+            // session.
             connection.deleteSavedLogin();
             var response = session.client().sendWithoutBody("DELETE", "/session");
             session.printLine(response, () -> "You are logged out.");

@@ -1,4 +1,7 @@
-/** {@code belay user}, {@code token}, {@code login} and {@code logout}. */
+/**
+ * The commands for accounts and authentication: {@code belay user}, {@code token}, {@code login}
+ * and {@code logout}.
+ */
 @NullMarked
 package dev.belay.cli.access;
 

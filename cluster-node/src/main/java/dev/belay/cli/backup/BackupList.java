@@ -22,12 +22,12 @@ public record BackupList(Session session) {
             if (!e.code().equals("invalid-parameter")) {
                 throw e;
             }
-            // Nodes up to 0.3.0 do not know the parameter.
+            // Belay 0.3.0 and earlier do not support the "all" parameter.
             return fetchBackups(vm, "");
         }
     }
 
-    /** Returns those of all deleted VMs, or of the deleted VMs with one name. */
+    /** Returns the backups and snapshots of deleted VMs, optionally filtered by VM name. */
     public List<ObjectNode> listForDeletedVms(Optional<String> name) throws InterruptedException {
         var rows = new ArrayList<ObjectNode>();
         for (var vm : deletedVms(name)) {
@@ -39,7 +39,7 @@ public record BackupList(Session session) {
         return rows;
     }
 
-    /** Whether the name belongs to no VM now, but to a deleted one that left backups. */
+    /** Returns whether a deleted VM with this name has backups, and no existing VM has the name. */
     public boolean isDeletedVm(String name) throws InterruptedException {
         return !deletedVms(Optional.of(name)).isEmpty()
                 && session.client().find(ApiPaths.vm(name)).isEmpty();
@@ -85,7 +85,11 @@ public record BackupList(Session session) {
                                         row.path("vmId").asText()));
     }
 
-    /** Prints a table or JSON. Scripts get the unusable snapshots only with {@code includeUnusable}. */
+    /**
+     * Prints a table or JSON.
+     * @param includeUnusable whether the JSON includes unusable snapshots; the table always
+     * includes them
+     */
     public void print(List<ObjectNode> backups, boolean onlySnapshots, boolean includeUnusable) {
         var rows = ApiClient.MAPPER.createArrayNode();
         backups.stream()

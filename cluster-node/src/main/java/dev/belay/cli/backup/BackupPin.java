@@ -9,7 +9,10 @@ import java.nio.file.Path;
 import java.util.Set;
 import java.util.UUID;
 
-/** Protects a backup from retention and removal while a command uses it. */
+/**
+ * Prevents a backup from being deleted, manually or by the retention policy, while a command reads
+ * it. The pin is renewed periodically until it is closed.
+ */
 public final class BackupPin implements AutoCloseable {
     private final Session session;
     private final String path = "/backup-pins/" + UUID.randomUUID();
@@ -32,7 +35,8 @@ public final class BackupPin implements AutoCloseable {
         try {
             session.client().sendWithoutBody("PUT", path + "?folder=" + ApiPaths.encode(directory.toString()));
         } catch (CliException e) {
-            // Nodes up to 0.3.0 have no pins, and the restore checks permissions itself.
+            // Continue without a pin if the node is too old (0.3.0 or earlier) or denies
+            // permission. The restore has its own permission check.
             if (!Set.of("unknown-path", "forbidden").contains(e.code())) {
                 throw e;
             }
@@ -45,7 +49,7 @@ public final class BackupPin implements AutoCloseable {
         try {
             session.client().sendWithoutBody("DELETE", path);
         } catch (CliException _) {
-            // The pin expires.
+            // The pin will expire by itself.
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }

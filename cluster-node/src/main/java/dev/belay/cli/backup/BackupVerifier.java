@@ -22,7 +22,7 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 
-/** Verifies backups on this machine, with progress on stderr. */
+/** Verifies VM backups by reading them on this machine, and reports progress on stderr. */
 public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> resultCache) {
     private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(2);
 
@@ -47,7 +47,7 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
         return new BackupDirectory(path);
     }
 
-    /** Lists the finished backups in a target directory. */
+    /** Lists the finished backups in a directory, including any that cannot be read. */
     static List<BackupDirectory> listBackups(Path directory) {
         try {
             return BackupDirectory.listIn(directory).stream()
@@ -84,7 +84,10 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                 resultCache);
     }
 
-    /** Names the newest backup of the same VM and cluster that passes verification. */
+    /**
+     * Returns a message that points the user to the newest undamaged backup of the same VM in the
+     * same cluster.
+     */
     public String lastGoodBackupHint(BackupDirectory damaged) {
         var clusterId = damaged.origin().map(BackupManifest.Origin::clusterId);
         var vm = damaged.vmName();
@@ -102,7 +105,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                                         other.origin()
                                                 .map(origin -> origin.vmId() + origin.series())
                                                 .orElse("")));
-        // Sequence numbers order a series; only the clock can compare two series.
+        // Each series of backups has its own sequence numbers. Backups from different series must
+        // be compared by time.
         Comparator<BackupDirectory> byTime =
                 Comparator.comparing(
                         backup -> backup.manifest().map(BackupManifest::created).orElse(""));
@@ -133,11 +137,14 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                 .replaceAll("\\p{Cc}", "?");
     }
 
-    /** Verifies one backup, or all in a target directory, and returns the worst result. */
+    /**
+     * Verifies the given directory, which is either a single backup or contains several. Returns
+     * the worst result.
+     */
     public BackupVerification.Integrity verifyAndReport(Path directory, Session session) {
         var root = open(directory);
         var children = listBackups(root.path());
-        // A stray copy of vm.json does not make a target one backup.
+        // A directory that contains backups is not itself a backup, even if it has a stray vm.json.
         boolean isSingleBackup = root.manifest().isPresent() || (root.isBackup() && children.isEmpty());
         var backups = isSingleBackup ? List.of(root) : children;
         if (backups.isEmpty()) {

@@ -10,13 +10,16 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Decompresses a backup's images without storing them. This finds some damage where there are no
- * checksums.
+ * Checks that a backup's disk images can be decompressed. This detects some damage even in a backup
+ * without checksums.
  */
 public final class ImageReadCheck {
     private ImageReadCheck() {}
 
-    /** Fails if an image cannot be read; only warns on a machine without qemu-img. */
+    /**
+     * Throws if an image cannot be read. If {@code qemu-img} is not installed, prints a warning
+     * instead.
+     */
     public static void verify(BackupDirectory backup, PrintWriter err) throws InterruptedException {
         for (var image : backup.imageNames()) {
             err.println("Checking that %s is readable …".formatted(image));
@@ -36,7 +39,7 @@ public final class ImageReadCheck {
     }
 
     private static boolean isReadable(Path image) throws IOException, InterruptedException {
-        // The file is untrusted, so a backing file that it names is not opened.
+        // The image is untrusted, so do not follow its reference to a backing file.
         var source = ApiClient.MAPPER.createObjectNode().put("driver", "qcow2").putNull("backing");
         source.putObject("file").put("driver", "file").put("filename", image.toString());
         var command =

@@ -1,4 +1,4 @@
-/** Verifies backups on this machine, without a cluster. */
+/** CLI support for listing, verifying and removing VM backups. */
 @NullMarked
 package dev.belay.cli.backup;
 

@@ -35,30 +35,32 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLHandshakeException;
 
 /**
- * Asks the nodes in turn until one answers. A change is never sent to a second node unless the
- * first one certainly did not get it: it could be carried out twice.
+ * An HTTP client for the Belay API that tries the nodes in order until one responds. To avoid
+ * duplicate execution, a modifying request is retried only if it cannot have reached the previous
+ * node.
  */
 public final class ApiClient implements AutoCloseable {
     public static final ObjectMapper MAPPER = Mappers.PLAIN;
 
-    /** The statuses of a node that cannot answer now, or not so many requests; another node may. */
+    /**
+     * These statuses mean that a node is overloaded or unavailable, so another node may succeed.
+     */
     private static final Set<Integer> BUSY_STATUSES = Set.of(429, 503);
 
-    /** As long as there are other nodes to ask. */
+    /** Used for plain HTTP if there are other nodes to try. */
     private static final Duration SHORT_CONNECT_TIMEOUT = Duration.ofSeconds(1);
 
-    /** Of HTTPS the handshake is part of it, and the first one keeps a busy server calculating. */
+    /** Includes the TLS handshake. The first handshake can be slow on a busy server. */
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
 
-    /** The pause before a node that is starting is asked again. */
     private static final Duration STARTUP_RETRY_INTERVAL = Duration.ofMillis(300);
 
-    /** Longer than the longest answer that the API allows itself. */
+    /** Longer than any server-side timeout of the API. */
     private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(40);
 
     /**
-     * No time limit, for answers that never end: from JDK 26 on, a request's time-out ends its
-     * answer, too, however much still comes.
+     * Used for streaming responses. Since JDK 26, a request timeout also aborts a response body
+     * that is still being received.
      */
     static final Duration NO_TIMEOUT = Duration.ZERO;
 
@@ -66,13 +68,15 @@ public final class ApiClient implements AutoCloseable {
     private final Optional<String> token;
 
     /**
-     * The node that answered last comes first, so that one that is off costs its time only once.
+     * The node that last responded is moved to the front, so an unreachable node delays only one
+     * request.
      */
     private final List<URI> nodes;
 
     /**
-     * @param token the one that all these nodes ask for
-     * @param sslContext whose certificates are trusted, for nodes with an https address
+     * Creates a client.
+     * @param token the bearer token for all nodes
+     * @param sslContext the TLS context for nodes with an HTTPS address
      */
     public ApiClient(List<URI> nodes, Optional<String> token, Optional<SSLContext> sslContext) {
         this.nodes = new CopyOnWriteArrayList<>(nodes);
@@ -88,8 +92,8 @@ public final class ApiClient implements AutoCloseable {
 
     /**
      * Sends a request to one address, without a token, and leaves retries and errors to the caller.
-     * Each request has its own connection: a kept one could outlive the node, and reach its
-     * successor.
+     * Each request opens a new connection, because a pooled connection would break when the node
+     * restarts.
      */
     public record SingleRequestClient(Duration connectTimeout, Duration timeout, Optional<SSLContext> sslContext) {
         public SingleRequestClient(Duration connectTimeout, Duration timeout) {
@@ -118,9 +122,11 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /**
-     * @param text the answer as it came
-     * @param body the same, parsed; missing if it is empty or not JSON
-     * @param isCurrent false: only what the node last knew; it may be cut off from those that decide
+     * An API response.
+     * @param text the raw body
+     * @param body the parsed body, or a {@link MissingNode} if the body is empty or not JSON
+     * @param isCurrent false if the node is not in contact with a quorum, so that the data may be
+     * stale
      */
     public record Response(int status, String text, JsonNode body, boolean isCurrent) {
         private static Response of(int status, String text, boolean isCurrent) {
@@ -141,20 +147,23 @@ public final class ApiClient implements AutoCloseable {
         return requireSuccess(response);
     }
 
-    /** Like {@link #get}, but empty when there is no such thing. */
+    /** Behaves like {@link #get}, but returns empty for status 404. */
     public Optional<Response> find(String path) throws InterruptedException {
         var response = parse(send("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString()));
         return response.status() == 404 ? Optional.empty() : Optional.of(requireSuccess(response));
     }
 
-    /** Asks once, and waits for nobody who is starting; empty: no node answers. */
+    /**
+     * Tries each node once, without waiting for a node that is starting. Returns empty if no node
+     * responds. Error statuses are returned, not thrown.
+     */
     public Optional<Response> tryGet(String path) throws InterruptedException {
         var failures = new ArrayList<String>();
         var response = tryEachNode("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofString(), failures);
         return response.map(ApiClient::parse);
     }
 
-    /** From now on asks another node first. False: there is no other. */
+    /** Moves the preferred node to the end of the list. Returns false if there is no other node. */
     public boolean rotateNodes() {
         if (nodes.size() < 2) {
             return false;
@@ -176,14 +185,10 @@ public final class ApiClient implements AutoCloseable {
                 parse(send(method, path, Optional.of(content), RESPONSE_TIMEOUT, BodyHandlers.ofString())));
     }
 
-    /**
-     * Who has logged in.
-     *
-     * @param sessionToken lets them in from now on
-     */
+    /** The description of a new session, and the token that authenticates its requests. */
     public record LoginResult(JsonNode body, String sessionToken) {}
 
-    /** Shows a password once. The word comes as a cookie, as browsers get it. */
+    /** Exchanges credentials for a session token, which the API returns as a cookie. */
     public LoginResult logIn(Content content) throws InterruptedException {
         var response =
                 send("POST", "/session", Optional.of(content), RESPONSE_TIMEOUT, BodyHandlers.ofString());
@@ -204,7 +209,7 @@ public final class ApiClient implements AutoCloseable {
         }
     }
 
-    /** A text, and the server that it comes from. */
+    /** A plain-text response and the server that produced it. */
     public record TextResponse(String text, Optional<String> server) {}
 
     public TextResponse getText(String path) throws InterruptedException {
@@ -215,7 +220,6 @@ public final class ApiClient implements AutoCloseable {
         return new TextResponse(response.body(), response.headers().firstValue("Belay-Server"));
     }
 
-    /** An answer that is no text. */
     public byte[] getBytes(String path) throws InterruptedException {
         var response = send("GET", path, Optional.empty(), RESPONSE_TIMEOUT, BodyHandlers.ofByteArray());
         if (response.statusCode() >= 400) {
@@ -224,17 +228,16 @@ public final class ApiClient implements AutoCloseable {
         return response.body();
     }
 
-    /** Opens a WebSocket at the first node that lets us. */
+    /** Opens a WebSocket to the first node that accepts it. */
     public WebSocket openWebSocket(String path, WebSocket.Listener listener) throws InterruptedException {
         for (var node : nodes) {
             var builder = http.newWebSocketBuilder().connectTimeout(RESPONSE_TIMEOUT);
             token.ifPresent(secret -> builder.header("Authorization", "Bearer " + secret));
-            // ws for http, wss for https
             var uri = URI.create(url(node, path).replaceFirst("^http", "ws"));
             try {
                 return builder.buildAsync(uri, listener).get();
             } catch (ExecutionException e) {
-                // The next node may do better; if none does, a plain question tells why.
+                // Try the next node. If all fail, the plain GET below reports the reason.
             }
         }
         get(path);
@@ -243,7 +246,7 @@ public final class ApiClient implements AutoCloseable {
                 "Check whether a proxy is blocking WebSockets.");
     }
 
-    /** Opens an endless answer; the caller closes it. */
+    /** Opens a streaming response, which the caller must close. */
     public BufferedReader openStream(String method, String path)
             throws IOException, InterruptedException {
         return openStream(method, path, Optional.empty());
@@ -263,13 +266,13 @@ public final class ApiClient implements AutoCloseable {
         return new BufferedReader(new InputStreamReader(response.body(), StandardCharsets.UTF_8));
     }
 
-    /** Starts long work that continues without this client. The answer is its task. */
+    /** Starts a background task on the cluster. The response describes the task. */
     public Response startTask(String path) throws IOException, InterruptedException {
         var request = post(path, RESPONSE_TIMEOUT).header("Prefer", "respond-async");
         return requireSuccess(parse(http.send(request.build(), BodyHandlers.ofString())));
     }
 
-    /** Streams a request body of any size, and opens the answer; the caller closes it. */
+    /** Streams a request body of any size, and opens the response, which the caller must close. */
     public BufferedReader upload(String path, InputStream body, long length)
             throws IOException, InterruptedException {
         var request =
@@ -281,7 +284,7 @@ public final class ApiClient implements AutoCloseable {
         return openStream(http.send(request.build(), BodyHandlers.ofInputStream()));
     }
 
-    /** Finds a node that responds first, because these requests cannot be repeated. */
+    /** Prepares a POST that cannot be retried. A GET is sent first to select a responsive node. */
     private HttpRequest.Builder post(String path, Duration timeout) throws InterruptedException {
         get("/session");
         var uri = URI.create(url(nodes.getFirst(), path));
@@ -296,7 +299,7 @@ public final class ApiClient implements AutoCloseable {
             Duration timeout,
             BodyHandler<T> handler)
             throws InterruptedException {
-        // Where one ends at once, systemd always has another that has just begun.
+        // Limit the wait, because a node in a restart loop always appears to be starting.
         var deadline = TimeMark.after(StartingNodeDetector.MAX_STARTUP_TIME);
         for (boolean hasPrintedNotice = false; ; hasPrintedNotice = true) {
             var failures = new ArrayList<String>();
@@ -317,10 +320,9 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /**
-     * Asks the nodes in turn.
-     *
-     * @param failures gets those that do not answer, and why
-     * @return empty: none answers
+     * Tries the nodes in order.
+     * @param failures collects the nodes that did not respond, with the reason
+     * @return the response, or empty if no node responded
      */
     private <T> Optional<HttpResponse<T>> tryEachNode(
             String method,
@@ -335,8 +337,8 @@ public final class ApiClient implements AutoCloseable {
             try {
                 var uri = URI.create(url(node, path));
                 var response = exchange(buildRequest(uri, method, content, timeout, token), handler);
-                // A node without a quorum cannot answer, or only with what it last knew; another
-                // one may. Only questions are asked again.
+                // A node without a quorum returns an error or stale data, so try another node. Only
+                // GET requests are retried.
                 boolean isAuthoritative = !BUSY_STATUSES.contains(response.statusCode()) && isCurrent(response);
                 if (isAuthoritative || !method.equals("GET")) {
                     if (!nodes.getFirst().equals(node)) {
@@ -363,7 +365,10 @@ public final class ApiClient implements AutoCloseable {
         return fallback;
     }
 
-    /** Sends a request. If the answer has no time limit, it must at least begin in time. */
+    /**
+     * Sends a request. If the request has no timeout, {@link #RESPONSE_TIMEOUT} still applies to
+     * the response headers.
+     */
     private <T> HttpResponse<T> exchange(HttpRequest request, BodyHandler<T> handler)
             throws IOException, InterruptedException {
         if (request.timeout().isPresent()) {
@@ -445,7 +450,7 @@ public final class ApiClient implements AutoCloseable {
             case SSLHandshakeException _ when message.contains("PKIX path building") ->
                     "certificate is not trusted; pass the certificate or its CA with --ca-file";
             case SSLHandshakeException _ -> "certificate rejected: " + message;
-            // An HTTPS port does this, too, to a client that speaks HTTP.
+            // This also happens when a plain HTTP request is sent to an HTTPS port.
             case IOException _ when message.contains("received no bytes") ->
                     "connection closed; if the node has a certificate, use https://";
             case IOException _ -> message;
@@ -454,7 +459,7 @@ public final class ApiClient implements AutoCloseable {
 
     @Override
     public void close() {
-        // Waits for no request that still runs: an event stream never ends by itself.
+        // Do not wait for pending requests, because an event stream never ends by itself.
         http.shutdownNow();
     }
 }

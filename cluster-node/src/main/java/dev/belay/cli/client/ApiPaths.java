@@ -3,7 +3,7 @@ package dev.belay.cli.client;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 
-/** Builds paths below {@code /api/v1} from names that the user typed. */
+/** Builds API paths, relative to {@code /api/v1}, from user-supplied names. */
 public final class ApiPaths {
     private ApiPaths() {}
 

@@ -4,7 +4,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import java.util.List;
 
-/** Why a command failed, and what to do about it; both for people. */
+/**
+ * Thrown when a command fails. The user sees the message, followed by a hint on how to fix the
+ * problem.
+ */
 public final class CliException extends RuntimeException {
     private final String hint;
     private final transient JsonNode problem;
@@ -14,7 +17,8 @@ public final class CliException extends RuntimeException {
     }
 
     /**
-     * @param problem the API's answer
+     * Creates an exception from an API error.
+     * @param problem the response body, in RFC 9457 format
      */
     public CliException(String message, String hint, JsonNode problem) {
         super(message);
@@ -22,12 +26,13 @@ public final class CliException extends RuntimeException {
         this.problem = problem;
     }
 
-    /** Returns the API's problem code, like {@code name-taken}; empty for other failures. */
+    /**
+     * Returns the API's error code, such as {@code name-taken}, or "" if this is not an API error.
+     */
     public String code() {
         return problem.path("type").asText().replace("urn:belay:problem:", "");
     }
 
-    /** Returns the fields that the API refused. */
     public List<String> invalidFields() {
         return problem.path("faults").findValuesAsText("field");
     }

@@ -12,14 +12,14 @@ import java.time.Instant;
 import java.util.regex.Pattern;
 
 /**
- * Tells whether a node has just been started on this machine. Some seconds pass until it opens its
- * endpoint, and people type their next command at once.
+ * Detects a node that has just been started on this machine, so that the CLI can wait for it. A
+ * node takes several seconds to open its API port.
  */
 final class StartingNodeDetector {
-    /** A node that has run for longer waits for something else, and says so in its log. */
+    /** A node that is still not listening after this time is assumed to have failed. */
     static final Duration MAX_STARTUP_TIME = Duration.ofSeconds(30);
 
-    /** The launcher comes first, and becomes Java. */
+    /** Matches both the launcher script and the JVM that replaces it. */
     private static final Pattern NODE_COMMAND_LINE =
             Pattern.compile("(^[^\0]*bash\0[^\0]*/belay|\0dev\\.belay\\.Main)\0node\0");
 
@@ -27,7 +27,7 @@ final class StartingNodeDetector {
 
     private StartingNodeDetector() {}
 
-    /** Whether it may be the one that refused a connection to this address. */
+    /** Returns whether a node that is still starting may soon listen at the address. */
     static boolean mayBeStartingAt(URI address) {
         return isLoopback(address.getHost())
                 && ProcessHandle.allProcesses()
@@ -50,11 +50,14 @@ final class StartingNodeDetector {
             return NODE_COMMAND_LINE.matcher(new String(commandLine, StandardCharsets.ISO_8859_1)).find()
                     && networkNamespace(procDirectory).equals(networkNamespace(PROC.resolve("self")));
         } catch (IOException e) {
-            return false; // It has ended, or it is another user's.
+            return false; // The process has exited or belongs to another user.
         }
     }
 
-    /** A lab's nodes have loopbacks of their own. Only root can tell. */
+    /**
+     * Returns the process's network namespace, or "" if reading it requires root. Nodes in a test
+     * lab have their own namespaces, and thus their own loopback addresses.
+     */
     private static String networkNamespace(Path procDirectory) {
         try {
             return Files.readSymbolicLink(procDirectory.resolve("ns/net")).toString();

@@ -5,9 +5,12 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The fields of a VM that commands wait on.
- *
- * @param syncPercent how far its sync is; negative if there is none
+ * A VM's status as reported by the API. Commands poll it while they wait for a change.
+ * @param level the configured protection level; {@code SYSTEM} runs the VM on two servers at once
+ * @param protection the current protection state
+ * @param primary the server that runs the VM
+ * @param epoch identifies the VM's current instance, and changes with each start
+ * @param syncPercent the progress of the sync to a second server; negative if no sync is running
  */
 public record VmStatus(
         String name,
@@ -19,7 +22,10 @@ public record VmStatus(
         String epoch,
         List<String> diskKinds,
         int syncPercent) {
-    /** The states in which the guest runs, whether or not a second server has the VM yet. */
+    /**
+     * The states in which the guest runs. {@code Raising} means syncing to a second server, and
+     * {@code GoingSolo} means switching from two servers to one.
+     */
     public static final Set<String> RUNNING_STATES = Set.of("Running", "Raising", "Lockstep", "GoingSolo");
 
     public static VmStatus of(JsonNode vm) {

@@ -14,7 +14,10 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** {@code belay disarm} and {@code belay arm}. */
+/**
+ * Implements {@code belay disarm} and {@code belay arm}, which suspend and resume automatic
+ * failover.
+ */
 public final class ArmCommands {
     private ArmCommands() {}
 
@@ -81,7 +84,7 @@ public final class ArmCommands {
                 () -> disarmedNotice(response.body()).orElse("Armed: automatic failover is enabled."));
     }
 
-    /** What everybody should see while the cluster is disarmed. */
+    /** Returns the warning to display while the cluster is disarmed, or empty if it is armed. */
     public static Optional<String> disarmedNotice(JsonNode disarmState) {
         return disarmState.path("disarmed").asBoolean()
                 ? Optional.of(

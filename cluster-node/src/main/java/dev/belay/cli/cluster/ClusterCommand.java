@@ -18,7 +18,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay cluster …}. */
+/**
+ * Implements {@code belay cluster}, which manages the encryption of cluster traffic. In the API,
+ * "closed" means that a node's unencrypted ports are closed.
+ */
 @Command(
         name = "cluster",
         description = "Manage cluster traffic encryption and node keys.")
@@ -107,7 +110,7 @@ public final class ClusterCommand extends ApiCommand {
             var response = session.client().get(ENCRYPTION_PATH);
             boolean allReachable =
                     response.body().path("nodes").valueStream().allMatch(ClusterCommand::isReachable);
-            // Who is off follows when it is back; the others are as far as they get without it.
+            // Do not wait for nodes that are down. The change completes by itself when they return.
             if (isDone.test(response.body())
                     || startNanos.isOlderThan(TIMEOUT)
                     || (!allReachable && areReachableNodesDone(response.body()))) {

@@ -1,4 +1,4 @@
-/** {@code belay cluster}, {@code arm} and {@code disarm}. */
+/** The commands for cluster-wide settings: traffic encryption and automatic failover. */
 @NullMarked
 package dev.belay.cli.cluster;
 

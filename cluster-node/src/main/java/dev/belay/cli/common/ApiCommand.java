@@ -2,7 +2,10 @@ package dev.belay.cli.common;
 
 import picocli.CommandLine.Mixin;
 
-/** A top-level command that calls the API. Its subcommands inherit the options of the target. */
+/**
+ * The base class of top-level commands that call the API. Subcommands inherit the {@link
+ * ConnectionOptions}.
+ */
 public abstract class ApiCommand {
     @Mixin public final ConnectionOptions connection;
 

@@ -11,7 +11,7 @@ import javax.net.ssl.SSLContext;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ScopeType;
 
-/** The options by which a node on another machine lets a command in, and is trusted itself. */
+/** The options for authenticating to a remote node and for trusting its certificate. */
 public final class AuthOptions {
     private static final String DEFAULT_TOKEN_FILE = "/etc/belay/token";
 
@@ -38,13 +38,14 @@ public final class AuthOptions {
         this.environment = environment;
     }
 
-    /** The token for the API; empty: there is none, and the node may not ask for one. */
+    /** Returns the API token, if one is configured. Not every node requires a token. */
     public Optional<String> token() {
         return token(Optional.empty());
     }
 
     /**
-     * @param sessionToken the word of a login at that node: it comes before the machine's own token
+     * Returns the first available token from {@code --token-file}, the environment, the saved
+     * session and the default token file, in that order.
      */
     Optional<String> token(Optional<String> sessionToken) {
         var environmentToken = environmentVariable("BELAY_TOKEN").filter(_ -> tokenFile.isEmpty());
@@ -60,7 +61,10 @@ public final class AuthOptions {
                                         .map(file -> parseToken(readFile(file), DEFAULT_TOKEN_FILE)));
     }
 
-    /** The token that the user has typed a file for: it is sent to any node that is asked. */
+    /**
+     * Returns the token from {@code --token-file} only. The user chose this token explicitly, so it
+     * may be sent to any node.
+     */
     Optional<String> explicitToken() {
         return tokenFile.map(file -> parseToken(readFile(file), file.toString()));
     }
@@ -74,7 +78,9 @@ public final class AuthOptions {
         }
     }
 
-    /** The options by which the user got in, so that a command that is suggested has them, too. */
+    /**
+     * Formats these options as command-line arguments, for use in commands that the CLI suggests.
+     */
     String toArguments() {
         return tokenFile.map(file -> " --token-file " + file).orElse("")
                 + caFile.map(file -> " --ca-file " + file).orElse("");
@@ -96,7 +102,7 @@ public final class AuthOptions {
     }
 
     /**
-     * Takes the token out of a text. What the text holds is never shown, not even when it is wrong.
+     * Trims and validates a token. The error message never includes the text, which may be secret.
      */
     private static String parseToken(String text, String source) {
         var token = text.strip();

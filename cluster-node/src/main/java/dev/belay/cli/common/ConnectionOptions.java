@@ -20,12 +20,16 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.Spec;
 
-/** The options that every command has: whom to ask, and how to print. */
+/**
+ * The options that select the node and the output format for every API command. The node is
+ * specified by its URL or by the name of a lab, which is a local test cluster. This class also runs
+ * a command against the selected node.
+ */
 public final class ConnectionOptions {
     public static final int EXIT_FAILURE = 1;
     private static final String DEFAULT_API = "http://127.0.0.1:7350";
 
-    /** A server of a cluster has this file. */
+    /** This file exists only on cluster nodes. */
     private static final String SERVER_CONFIG = "/etc/belay/belay.conf";
 
     private static final String DEFAULT_LAB_HOME = "/var/lib/belay/lab";
@@ -51,7 +55,7 @@ public final class ConnectionOptions {
             description = "Use the first node of this lab that responds")
     private Optional<String> lab = Optional.empty();
 
-    /** An alias of --lab, unless a command takes it for itself. */
+    /** An alias of --lab, unless the command calls {@link #consumeName}. */
     @Option(names = "--name", scope = ScopeType.INHERIT, hidden = true)
     private Optional<String> name = Optional.empty();
 
@@ -70,7 +74,9 @@ public final class ConnectionOptions {
     }
 
     /**
-     * @param prefersLocalNode whether a login elsewhere does not matter
+     * Creates the options.
+     * @param prefersLocalNode whether to default to the local node instead of the node of the most
+     * recent login
      */
     public ConnectionOptions(Environment environment, boolean prefersLocalNode) {
         this.environment = environment;
@@ -79,12 +85,15 @@ public final class ConnectionOptions {
         this.prefersLocalNode = prefersLocalNode;
     }
 
-    /** What a command does with the cluster's answer. */
+    /** The body of a command that uses the API. */
     public interface SessionAction {
         void run(Session session) throws IOException, InterruptedException;
     }
 
-    /** Returns the value of --name, which then does not select a lab. Call before {@link #run}. */
+    /**
+     * Returns the value of {@code --name}, and clears it so that it is not treated as a lab name.
+     * This method must be called before {@link #run}.
+     */
     public Optional<String> consumeName() {
         var value = name;
         name = Optional.empty();
@@ -95,7 +104,7 @@ public final class ConnectionOptions {
         return lab.or(() -> name);
     }
 
-    /** Runs {@code action}; what goes wrong is told on stderr. */
+    /** Runs the action in a new session, prints any failure to stderr and returns the exit code. */
     public int run(SessionAction action) {
         var out = wrapWriter(spec.commandLine().getOut());
         var err = wrapWriter(spec.commandLine().getErr());
@@ -109,7 +118,9 @@ public final class ConnectionOptions {
                 });
     }
 
-    /** Runs what needs none of these options; what goes wrong is told on stderr. */
+    /**
+     * Runs an action that needs no session, prints any failure to stderr and returns the exit code.
+     */
     public static int run(CommandSpec spec, Action action) {
         return run(spec.commandLine().getOut(), spec.commandLine().getErr(), action);
     }
@@ -141,8 +152,9 @@ public final class ConnectionOptions {
 
     private ApiClient createClient(List<URI> nodes) {
         boolean usesTls = nodes.stream().anyMatch(node -> node.getScheme().equals("https"));
-        // Only a node that the user has named gets this machine's token: neither a lab's, nor what
-        // listens here. A lab's nodes have the same accounts.
+        // Send this machine's configured token only to an explicit API URL. It must not leak to a
+        // lab or to an unknown process on the default local port. A lab's nodes share their
+        // accounts, so a saved session for any of them works.
         var savedTokens = nodes.stream().flatMap(node -> loginStore.sessionToken(node).stream());
         var token =
                 explicitApiUrl().isPresent()
@@ -156,7 +168,7 @@ public final class ConnectionOptions {
         return loginStore.certificate(node).map(ClientTls::pinnedTo).orElseGet(auth::sslContext);
     }
 
-    /** Forgets the word for the node that was asked. */
+    /** Deletes the saved session token for the selected node. */
     public void deleteSavedLogin() {
         loginStore.remove(nodes().getFirst());
     }
@@ -191,7 +203,10 @@ public final class ConnectionOptions {
         return List.of(node.orElse(URI.create(DEFAULT_API)));
     }
 
-    /** Root's scripts go on asking this server, also when root has logged in elsewhere. */
+    /**
+     * Returns whether this is the root user on a cluster node. Root's scripts must keep using the
+     * local node, even after a login to another node.
+     */
     private boolean isRootOnServer() {
         return environment
                         .get("USER")
@@ -209,7 +224,7 @@ public final class ConnectionOptions {
                 return uri;
             }
         } catch (IllegalArgumentException e) {
-            // The exception below tells it.
+            // Reported by the exception below.
         }
         throw new ParameterException(
                 spec.commandLine(),

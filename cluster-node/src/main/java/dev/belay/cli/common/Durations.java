@@ -9,7 +9,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.TypeConversionException;
 
-/** Parses durations on the command line. */
+/** Parses durations in command-line arguments. */
 public final class Durations {
     private Durations() {}
 
@@ -30,7 +30,7 @@ public final class Durations {
     public static final class SecondsConverter implements ITypeConverter<Integer> {
         @Override
         public Integer convert(String text) {
-            // Nine digits: any number of seconds that somebody may mean.
+            // Nine digits always fit in an int and cover any realistic timeout.
             if (!text.matches("[0-9]{1,9}") || Integer.parseInt(text) == 0) {
                 throw new TypeConversionException(
                         "must be a number of seconds, 1 or more, not '%s'".formatted(text));

@@ -2,7 +2,7 @@ package dev.belay.cli.common;
 
 import java.util.Optional;
 
-/** The process's environment variables. */
+/** Looks up environment variables, so that tests can supply their own. */
 public interface Environment {
     Optional<String> get(String name);
 }

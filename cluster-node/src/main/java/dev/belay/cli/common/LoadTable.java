@@ -6,7 +6,7 @@ import java.time.Instant;
 import java.util.Locale;
 import picocli.CommandLine.Option;
 
-/** Prints the load history of a VM or server. */
+/** Prints the recent CPU, memory, disk and network usage of a VM or server as a table. */
 public final class LoadTable {
     private static final int RECENT_SAMPLES = 12;
 

@@ -12,10 +12,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Optional;
 
-/**
- * The nodes at which this user has logged in, and the words that they got there. Only they can read
- * the file.
- */
+/** Stores the user's session token for each node, in a file that only the user can read. */
 public final class LoginStore {
     private static final String TOKEN_FIELD = "word";
     private static final String CERTIFICATE_FIELD = "certificate";
@@ -36,20 +33,18 @@ public final class LoginStore {
                         .map(directory -> directory.resolve("belay/logins.json"));
     }
 
-    /** Where the last login was. */
     Optional<URI> mostRecentNode() {
         return read().propertyStream()
                 .reduce((_, later) -> later)
                 .map(entry -> URI.create(entry.getKey()));
     }
 
-    /** The word for this node. */
     public Optional<String> sessionToken(URI node) {
         return Optional.of(read().path(key(node)).path(TOKEN_FIELD).asText())
                 .filter(sessionToken -> !sessionToken.isEmpty());
     }
 
-    /** The certificate that the node has made itself, and that the user took for the right one. */
+    /** Returns the fingerprint of the node's self-signed certificate, as accepted at login. */
     public Optional<Fingerprint> certificate(URI node) {
         return Optional.of(read().path(key(node)).path(CERTIFICATE_FIELD).asText())
                 .filter(text -> !text.isEmpty())
@@ -77,7 +72,7 @@ public final class LoginStore {
 
     public void save(URI node, String sessionToken, Optional<Fingerprint> certificate) {
         var logins = read();
-        logins.remove(key(node)); // The newest is the last.
+        logins.remove(key(node)); // Reinsert the entry so that the most recent login is last.
         var login = logins.putObject(key(node)).put(TOKEN_FIELD, sessionToken);
         certificate.ifPresent(fingerprint -> login.put(CERTIFICATE_FIELD, fingerprint.toString()));
         write(logins);

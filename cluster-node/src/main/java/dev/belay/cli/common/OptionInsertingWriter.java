@@ -6,15 +6,18 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Adds the user's options to the commands that a text suggests, so that they ask the same nodes as
- * the command that prints it.
+ * Adds the user's connection options to each {@code belay} command that appears in the output. A
+ * user who copies a suggested command then connects to the same cluster.
  */
 final class OptionInsertingWriter extends PrintWriter {
     private static final Pattern COMMAND =
             Pattern.compile(
                     "\\bbelay (vm|server|disarm|arm|events|update|user|token|status|what-if|drill|image|cluster|alert|tasks|spread)\\b");
 
-    /** The part of a JSON answer that may suggest commands. All else is printed as it is. */
+    /**
+     * Matches the only JSON field that can contain suggested commands. Other fields must stay
+     * unchanged.
+     */
     private static final Pattern EXPLANATION =
             Pattern.compile("\"explanation\"\\s*:\\s*\"(?:[^\"\\\\]|\\\\.)*+\"");
 
@@ -22,8 +25,9 @@ final class OptionInsertingWriter extends PrintWriter {
     private final boolean json;
 
     /**
-     * @param options those with which the user named the nodes, each after a space
-     * @param json whether the API's own answers are printed
+     * Wraps a writer.
+     * @param options the connection options, each preceded by a space
+     * @param json whether the output consists of raw JSON responses
      */
     OptionInsertingWriter(PrintWriter out, String options, boolean json) {
         super(out);

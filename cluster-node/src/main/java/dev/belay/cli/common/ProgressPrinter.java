@@ -6,7 +6,11 @@ import java.time.Duration;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Prints each new percentage and each wait, and the bytes in between if a percent takes long. */
+/**
+ * Prints the progress of a long-running operation without flooding the terminal. An update is
+ * printed if the percentage or the reason for waiting has changed. A change in the byte count alone
+ * is printed at most every ten seconds.
+ */
 final class ProgressPrinter {
     private static final Duration BYTE_COUNT_PRINT_INTERVAL = Duration.ofSeconds(10);
 

@@ -11,12 +11,14 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** A run of a command: the API that it asks, and where it prints. */
+/**
+ * The context of one command invocation: the API client, the output format and the output streams.
+ */
 public record Session(ApiClient client, boolean json, PrintWriter out, PrintWriter err) {
     private static final String STALE_DATA_WARNING =
             "NOT CURRENT: showing the last known state, because the queried node has lost quorum or its disk is stalled. If belay server list shows that most nodes are reachable, run this command on one of them.";
 
-    /** Prints the answer itself with {@code --json}, {@code textPrinter} otherwise. */
+    /** Prints the raw response if {@code --json} was given. Otherwise runs {@code textPrinter}. */
     public void print(ApiClient.Response response, Runnable textPrinter) {
         if (!response.isCurrent()) {
             report(STALE_DATA_WARNING);
@@ -29,12 +31,12 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
         out.flush();
     }
 
-    /** Like {@link #print}, for one readable line. */
+    /** Behaves like {@link #print}, with a single line as the text output. */
     public void printLine(ApiClient.Response response, Supplier<String> line) {
         print(response, () -> println(line.get()));
     }
 
-    /** Like {@link #print}, for a table of the answer's elements. */
+    /** Behaves like {@link #print}, with a table of the response's elements as the text output. */
     public void printTable(ApiClient.Response response, String... columns) {
         print(response, () -> TextTable.print(out, response.body(), columns));
     }
@@ -43,7 +45,7 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
         out.println(line);
     }
 
-    /** Prints a line on stderr at once. */
+    /** Prints a line to stderr and flushes it. */
     public void report(String line) {
         err.println(line);
         err.flush();
@@ -54,11 +56,8 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
     }
 
     /**
-     * Starts a long operation, and reports its progress and warnings on stderr.
-     *
-     * @param warningPrefix the prefix of a warning
-     * @param failurePrefix the prefix of the error, if the operation fails
-     * @return the last line; empty if the connection ended before it
+     * Starts a long-running operation, and reports its progress and warnings on stderr.
+     * @return the final progress update, or empty if the connection closed early
      */
     public Optional<ProgressLine> followProgress(
             String method, String path, String label, String warningPrefix, String failurePrefix)
@@ -87,7 +86,10 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
         return Optional.empty();
     }
 
-    /** Like {@link #followProgress}, for an operation whose end must be seen. */
+    /**
+     * Behaves like {@link #followProgress}, but fails if the connection closes before the operation
+     * finishes.
+     */
     public ProgressLine followToCompletion(BufferedReader lines, String label) throws IOException {
         try (lines) {
             return followProgress(lines, label, "WARNING: ", "")
@@ -98,7 +100,7 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
         }
     }
 
-    /** Asks on the terminal, and fails unless the answer is yes. */
+    /** Prompts the user, and throws unless the user answers yes. */
     public void confirm(String question) {
         var terminal = Optional.ofNullable(System.console()).filter(Console::isTerminal);
         if (terminal.map(console -> console.readLine("%s [y/N] ", question))

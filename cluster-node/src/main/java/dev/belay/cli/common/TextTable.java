@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Columns side by side, each as wide as its widest value. */
+/** Prints JSON as text in aligned columns. */
 public final class TextTable {
     private static final int MAX_INLINE_FIELDS = 4;
     private static final String MIB_SUFFIX = "MiB";
@@ -14,7 +14,8 @@ public final class TextTable {
     private TextTable() {}
 
     /**
-     * @param columns names of fields; the heading is the name in capitals, but for its unit
+     * Prints a row for each element of a JSON array.
+     * @param columns the names of the fields to print, from which the headings are derived
      */
     public static void print(PrintWriter out, JsonNode rows, String... columns) {
         var lines = new ArrayList<List<String>>();
@@ -41,8 +42,7 @@ public final class TextTable {
     }
 
     /**
-     * Prints a line for each field. A field that has many fields itself gets a line for each of
-     * them.
+     * Prints a line for each field. A nested object with many fields is spread over several lines.
      */
     public static void printFields(PrintWriter out, JsonNode object) {
         int width = maxKeyLength(object);
@@ -98,7 +98,7 @@ public final class TextTable {
         };
     }
 
-    /** Joins the texts in a JSON array. */
+    /** Joins the strings in a JSON array with commas. */
     public static String join(JsonNode texts) {
         return String.join(", ", texts.valueStream().map(JsonNode::asText).toList());
     }

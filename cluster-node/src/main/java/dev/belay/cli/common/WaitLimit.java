@@ -4,8 +4,9 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How long a command waits. The user's {@code --timeout} counts all time. The default leaves out
- * the time spent copying, because the server fails a copy that stops making progress.
+ * Limits how long a command waits. An explicit {@code --timeout} applies to all elapsed time. The
+ * default limit excludes time spent copying data, which may be long. The server itself aborts a
+ * stalled copy.
  */
 public final class WaitLimit {
     private final Duration limit;
@@ -18,7 +19,10 @@ public final class WaitLimit {
         this.includesCopyTime = explicitSeconds != null;
     }
 
-    /** Call it after each poll, with the time since the wait began. */
+    /**
+     * Returns whether the limit is exceeded. Call this after each poll, with the total elapsed
+     * time.
+     */
     public boolean isExceeded(Duration elapsed, boolean isCopying) {
         if (includesCopyTime || !isCopying) {
             countedTime = countedTime.plus(elapsed.minus(previousElapsed));

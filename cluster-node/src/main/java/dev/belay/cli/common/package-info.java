@@ -1,4 +1,4 @@
-/** The options and output that all commands share. */
+/** Options and output helpers that are shared by all commands. */
 @NullMarked
 package dev.belay.cli.common;
 

@@ -21,7 +21,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code belay drill}. */
+/** Implements {@code belay drill}, which tests failover by briefly isolating a server. */
 @Command(
         name = "drill",
         description = {
@@ -34,7 +34,7 @@ import picocli.CommandLine.Spec;
 public final class DrillCommand extends ApiCommand implements Callable<Integer> {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
-    /** Longer than a node watches a drill. */
+    /** Exceeds the node's own time limit for a drill. */
     private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
     @Spec
@@ -103,7 +103,7 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
     private int runDrill() {
         return connection.run(session -> {
             var path = ApiPaths.server(server) + "/drill";
-            // The server itself hears nobody meanwhile.
+            // The server under test will be isolated, so query a different node.
             if (session.client().get("/overview").body().path("node").asText().equals(server)) {
                 session.client().rotateNodes();
             }

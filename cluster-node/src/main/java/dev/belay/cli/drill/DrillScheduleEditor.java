@@ -8,7 +8,7 @@ import dev.belay.cli.common.TextTable;
 import java.io.PrintWriter;
 import java.time.ZoneId;
 
-/** What {@code belay drill} says without a server: about the drills that Belay begins by itself. */
+/** Shows and changes the schedule of drills, which are automatic failover tests. */
 final class DrillScheduleEditor {
     private DrillScheduleEditor() {}
 
@@ -16,9 +16,7 @@ final class DrillScheduleEditor {
         printResponse(session, session.client().get("/drills"));
     }
 
-    /**
-     * @param timeOfDay the time of day where the command runs
-     */
+    /** Schedules monthly drills at a time of day in this machine's time zone. */
     static void enable(Session session, String timeOfDay, boolean allowPowerOff) throws InterruptedException {
         var body = ApiClient.MAPPER.createObjectNode();
         body.put("at", timeOfDay);

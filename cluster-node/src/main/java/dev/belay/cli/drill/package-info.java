@@ -1,4 +1,4 @@
-/** {@code belay drill}. */
+/** The {@code belay drill} command, which tests failover. */
 @NullMarked
 package dev.belay.cli.drill;
 

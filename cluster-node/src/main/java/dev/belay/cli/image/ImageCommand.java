@@ -19,7 +19,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay image …}. */
+/** Implements {@code belay image}, which manages disk images and ISOs. */
 @Command(
         name = "image",
         description = "Manage disk images and ISOs, which are replicated to all servers.")
@@ -72,7 +72,8 @@ public final class ImageCommand extends ApiCommand {
             if (allowLocal && !isUrl) {
                 throw new CliException("--allow-local applies only to a URL.", "Omit the option.");
             }
-            // A node's early refusal can get lost while a large upload is being sent.
+            // Validate locally, because the client may miss an error response that arrives during a
+            // large upload.
             if (sha256.isPresent() && !sha256.get().matches("[0-9a-fA-F]{64}")) {
                 throw new CliException(
                         "--sha256 must be 64 hexadecimal digits.",
@@ -140,7 +141,7 @@ public final class ImageCommand extends ApiCommand {
         }
     }
 
-    /** Without what tells the format, and what no name may have. */
+    /** Derives an image name by removing the file extension and replacing invalid characters. */
     private static String defaultName(Path file) {
         return String.valueOf(file.getFileName())
                 .replaceAll("(?i)\\.(qcow2|raw|img|iso|vmdk|vhdx?|vdi|qed|hdd|qcow)$", "")

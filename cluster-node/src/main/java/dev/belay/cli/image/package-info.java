@@ -1,4 +1,4 @@
-/** {@code belay image}. */
+/** The {@code belay image} command, which manages disk images and ISOs. */
 @NullMarked
 package dev.belay.cli.image;
 

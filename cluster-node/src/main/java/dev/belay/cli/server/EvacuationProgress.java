@@ -17,11 +17,11 @@ import java.util.Set;
 import java.util.StringJoiner;
 
 /**
- * Watches a server until nothing is on it any more, and tells on stderr what becomes of each VM.
- * The node that is asked may lag behind what was just ordered: nothing is concluded before it shows
- * that.
- *
- * @param restartVms whether it was also ordered that VMs be restarted
+ * Waits until all VMs have left a server that is entering maintenance mode, and reports their
+ * progress on stderr. The queried node may lag behind, so its responses are ignored until they
+ * reflect the maintenance request.
+ * @param path the server's API path
+ * @param restartVms whether the request allows VMs to be restarted on other servers
  */
 public record EvacuationProgress(
         Session session, String path, String serverName, boolean restartVms, WaitLimit limit) {
@@ -29,15 +29,16 @@ public record EvacuationProgress(
     private static final Duration TRANSFER_REPORT_INTERVAL = Duration.ofSeconds(10);
     public static final Set<String> DOWN_STATES = Set.of("unreachable", "fencing", "fenced", "frozen");
 
-    /** A VM that has left finds out within this time whether a second server takes it. */
+    /** How long the cluster may take to find a server for the standby copy of an evacuated VM. */
     public static final Duration SECONDARY_SEARCH_TIMEOUT = Duration.ofSeconds(5);
 
     /**
-     * VMs are not said to stay before nothing has moved for this long: another server that is back
-     * just now takes them a moment later. One that may still be booting gets more time.
+     * The evacuation counts as stuck after this long without progress. The delay gives a server
+     * that has just rejoined time to accept VMs.
      */
     private static final Duration STALL_TIMEOUT = Duration.ofSeconds(3);
 
+    /** Applies while another server is down, because that server may be booting. */
     private static final Duration STALL_TIMEOUT_IF_SERVER_DOWN = Duration.ofSeconds(30);
 
     Response awaitEvacuated() throws InterruptedException {
@@ -92,7 +93,10 @@ public record EvacuationProgress(
         }
     }
 
-    /** Returns whether any of these VMs is being copied, or is queued for that. */
+    /**
+     * Reports the VMs that are being copied or queued for copying, and returns whether there are
+     * any.
+     */
     private boolean reportTransfers(Set<String> vms, Duration elapsed) throws InterruptedException {
         boolean hasTransfer = false;
         for (var vm : session.client().get("/vms").body()) {
@@ -105,7 +109,6 @@ public record EvacuationProgress(
         return hasTransfer;
     }
 
-    /** Other servers that ran before and do not now. */
     private List<String> downServers() throws InterruptedException {
         return session.client()
                 .get("/servers")
@@ -119,8 +122,9 @@ public record EvacuationProgress(
     }
 
     /**
-     * Waits a little for the names of VMs without a second server: that the last VM has left is
-     * known before it is that nobody takes its second copy.
+     * Waits briefly until the response's list of unprotected VMs is complete. An evacuated VM is
+     * listed only once the search for its standby server has failed, which can be after the
+     * evacuation ends.
      */
     private Response awaitUnprotectedVmList(Response initialResponse, Set<String> evacuatedVms)
             throws InterruptedException {

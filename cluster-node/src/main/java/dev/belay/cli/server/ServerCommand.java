@@ -21,7 +21,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay server …}. */
+/** Implements {@code belay server}, which manages the cluster's nodes. */
 @Command(
         name = "server",
         description = "Manage the cluster's servers and witnesses.")
@@ -72,7 +72,6 @@ public final class ServerCommand extends ApiCommand {
         });
     }
 
-    /** Adds to each node how it speaks to the others. */
     private static void addTrafficColumn(JsonNode nodes, JsonNode encryption) {
         for (var entry : encryption.path("nodes")) {
             var traffic = entry.path("encrypted").asBoolean() ? "encrypted" : "plaintext";
@@ -82,7 +81,6 @@ public final class ServerCommand extends ApiCommand {
         }
     }
 
-    /** A warning about nodes whose API answers anybody. */
     private static Optional<String> noAuthenticationWarning(JsonNode nodes) {
         var unauthenticatedNodes =
                 nodes.valueStream()
@@ -96,7 +94,7 @@ public final class ServerCommand extends ApiCommand {
                                 .formatted(String.join(", ", unauthenticatedNodes)));
     }
 
-    /** A warning for each pair of nodes that do not hear each other. */
+    /** Returns a warning for each pair of nodes that cannot reach each other. */
     private static List<String> partitionWarnings(JsonNode nodes) {
         return nodes.valueStream()
                 .flatMap(node -> {
@@ -112,7 +110,7 @@ public final class ServerCommand extends ApiCommand {
                 .toList();
     }
 
-    /** A warning if the next node that fails stops all VMs. */
+    /** Returns a warning if one more node failure would break the quorum. */
     private static Optional<String> quorumWarning(JsonNode nodes) {
         var unreachableVoters =
                 nodes.valueStream()
@@ -128,7 +126,6 @@ public final class ServerCommand extends ApiCommand {
                 : Optional.empty();
     }
 
-    /** A warning for each clock that is far from that of the node that answers. */
     private static List<String> clockSkewWarnings(JsonNode nodes) {
         return nodes.valueStream()
                 .filter(node -> node.path("clockAheadSeconds").isNumber())
@@ -180,7 +177,10 @@ public final class ServerCommand extends ApiCommand {
         });
     }
 
-    /** The same node, with a line for each of its parts. */
+    /**
+     * Returns a copy in which the {@code components} array is an object, so that each component
+     * gets its own line.
+     */
     private static JsonNode flattenComponents(JsonNode node) {
         var components = ApiClient.MAPPER.createObjectNode();
         for (var component : node.path("components")) {

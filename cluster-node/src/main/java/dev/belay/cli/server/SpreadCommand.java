@@ -8,7 +8,7 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code belay spread}. */
+/** Implements {@code belay spread}, which rebalances VMs by live migration. */
 @Command(
         name = "spread",
         description = {

@@ -6,7 +6,7 @@ import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import picocli.CommandLine.Command;
 
-/** {@code belay alert}. */
+/** Implements {@code belay alert}, which tests alert delivery. */
 @Command(name = "alert", description = "Test alert delivery.")
 public final class AlertCommand extends ApiCommand {
 
@@ -36,7 +36,7 @@ public final class AlertCommand extends ApiCommand {
 
     private static String formatResult(JsonNode channel) {
         var error = channel.path("fault").asText();
-        // Nodes of earlier releases do not tell it.
+        // Older Belay versions omit the recipient.
         var recipient = channel.path("said").asText();
         var outcome = !error.isEmpty() ? error : recipient.isEmpty() ? "sent" : "sent to " + recipient;
         return channel.path("way").asText() + ": " + outcome;

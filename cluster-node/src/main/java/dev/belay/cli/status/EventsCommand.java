@@ -19,7 +19,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay events}: the journal, from any place on. */
+/** Implements {@code belay events}, which prints the cluster's event log from a given offset. */
 @Command(
         name = "events",
         description = "Show or follow cluster events.")
@@ -70,7 +70,7 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
                     session.client()
                             .get("/events?from=%d&max=%d%s".formatted(nextOffset, PAGE_SIZE, filterQuery()));
             var events = response.body().path("events");
-            // The first page is printed even when it is empty: it is what was asked for.
+            // Print the first page even if it is empty, so that --json always produces output.
             if (!events.isEmpty() || nextOffset == startOffset) {
                 session.print(response, () -> events.forEach(event -> print(session, event)));
             }
@@ -87,7 +87,10 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
                 + requester.map(user -> "&by=" + ApiPaths.encode(user)).orElse("");
     }
 
-    /** Goes on where it was after a lost connection, at any node; ends when no node answers. */
+    /**
+     * Streams events, and reconnects to any available node when the connection is lost. Fails if no
+     * node responds.
+     */
     private void follow(Session session) throws InterruptedException {
         long nextOffset = startOffset;
         while (true) {
@@ -107,8 +110,8 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
     }
 
     /**
-     * Prints the event in a line of the stream, if there is one, and returns where to go on after
-     * it.
+     * Handles one line of the SSE stream. If the line contains an event, prints the event and
+     * returns the next offset.
      */
     private static OptionalLong printStreamLine(Session session, String line) throws JsonProcessingException {
         if (!line.startsWith("data:") || line.length() <= "data:".length()) {
@@ -125,7 +128,7 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
         return OptionalLong.of(event.path("offset").asLong() + 1);
     }
 
-    /** As in "Stop by ada from 10.0.8.4, login desk". */
+    /** Formats an audit event, as in "Stop by ada from 10.0.8.4, login laptop". */
     private static String describeRequest(JsonNode event) {
         var credential = event.path("with").asText();
         return "%s by %s from %s%s"

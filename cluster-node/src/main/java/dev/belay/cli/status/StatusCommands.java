@@ -13,7 +13,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay status} and {@code belay what-if}: what the page says, for a terminal. */
+/**
+ * Implements {@code belay status} and {@code belay what-if}, which show the cluster's health and
+ * the predicted effect of a node failure.
+ */
 public final class StatusCommands {
     private StatusCommands() {}
 
@@ -95,7 +98,7 @@ public final class StatusCommands {
             }
         }
 
-        /** What becomes of a VM, or became of it, in a few words. */
+        /** Describes the predicted or measured effect of a failure on a VM. */
         public static String describeOutcome(JsonNode vmOutcome) {
             var server = vmOutcome.path("server").asText();
             return switch (vmOutcome.path("outcome").asText()) {

@@ -11,7 +11,7 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code belay tasks}. */
+/** Implements {@code belay tasks}, which lists and cancels long-running operations. */
 @Command(
         name = "tasks",
         description =

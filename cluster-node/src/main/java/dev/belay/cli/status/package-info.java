@@ -1,4 +1,7 @@
-/** {@code belay status}, {@code what-if}, {@code events} and {@code alert}. */
+/**
+ * The monitoring commands: {@code belay status}, {@code what-if}, {@code events}, {@code tasks} and
+ * {@code alert}.
+ */
 @NullMarked
 package dev.belay.cli.status;
 

@@ -5,17 +5,23 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** This machine's node, as whatever starts it again when it ends sees it. */
+/** Controls the local node through its process supervisor, such as systemd. */
 interface NodeService {
-    /** Whether the node's process was started from the jars in that folder. */
+    /**
+     * Returns whether the node is running the Belay release that is installed in the given
+     * directory.
+     */
     boolean runsFrom(Path versionDir) throws IOException, InterruptedException;
 
-    /** What the node's data folder needs to be understood. */
+    /**
+     * Returns the cluster version that a release must support in order to use the node's existing
+     * data.
+     */
     RequiredClusterVersion requiredVersion() throws IOException;
 
-    /** The settings in the node's configuration that the version in that folder would refuse. */
+    /** Returns the configured settings that the release in the given directory would reject. */
     List<String> settingsUnsupportedBy(Path versionDir) throws IOException;
 
-    /** Ends the node's process, and returns when its successor was started. */
+    /** Restarts the node, and blocks until the new process has been launched. */
     void restart() throws IOException, InterruptedException;
 }

@@ -16,11 +16,11 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** The node that systemd runs. */
+/** Controls the local node through systemd. */
 final class SystemdNodeService implements NodeService {
     private static final String UNIT = "belay-node";
 
-    /** The unit names it. */
+    /** Must match the path in the systemd unit. */
     private static final File CONFIG_FILE = new File("/etc/belay/belay.conf");
 
     @Override
@@ -30,9 +30,9 @@ final class SystemdNodeService implements NodeService {
     }
 
     /**
-     * A checkout's build replaces the jars in the same folder, so their names alone tell nothing.
-     *
-     * @param process its folder below /proc
+     * Returns whether the process uses the current jars in {@code versionDir}. Comparing paths is
+     * not enough, because a source build replaces the jars without changing their paths.
+     * @param process the process's directory in /proc
      */
     static boolean runsFrom(Path process, Path versionDir) throws IOException {
         var jarDir = versionDir.toRealPath() + "/lib/";
@@ -54,7 +54,7 @@ final class SystemdNodeService implements NodeService {
         try {
             return Files.readSymbolicLink(descriptor).toString();
         } catch (IOException _) {
-            return ""; // The process has just closed it.
+            return ""; // The process has just closed the descriptor.
         }
     }
 
@@ -65,7 +65,7 @@ final class SystemdNodeService implements NodeService {
             var config = ConfigFactory.parseFile(CONFIG_FILE).withFallback(defaults).resolve();
             return RequiredClusterVersion.read(Path.of(config.getString("belay.node.data-dir")));
         } catch (ConfigException _) {
-            // No version starts with this configuration: which one is chosen does not matter yet.
+            // The configuration is invalid, so no release can start and there is nothing to check.
             return RequiredClusterVersion.NONE;
         }
     }

@@ -28,7 +28,11 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code belay update}. */
+/**
+ * Implements {@code belay update}, which restarts the local node with another installed release.
+ * Once all nodes are updated, the cluster raises its cluster version. The update is then final and
+ * cannot be rolled back.
+ */
 @Command(
         name = "update",
         description = {
@@ -121,7 +125,8 @@ public final class UpdateCommand implements Callable<Integer> {
                                 new CliException(
                                         "This machine has no previous version to roll back to.",
                                         "Only the Debian package keeps the previous version, and only until the update is final."));
-        // A node that does not start with the new version answers nothing, and needs this most.
+        // A rollback must work even if the node is down, because the new release may have failed to
+        // start.
         var readiness = session.client().tryGet("/health/ready").map(Response::body);
         if (readiness.isPresent()) {
             session.client()
@@ -164,7 +169,8 @@ public final class UpdateCommand implements Callable<Integer> {
     }
 
     /**
-     * @param vms empty: the node does not answer, and has to go back all the same
+     * Refuses the restart if VMs with shared disks run on the node. The check is skipped if the
+     * node did not respond, so that a rollback remains possible.
      */
     private void checkSharedDisks(Optional<Response> vms, String node) {
         if (!force) {
@@ -192,7 +198,10 @@ public final class UpdateCommand implements Callable<Integer> {
         progress.awaitProtection();
     }
 
-    /** Where the jars of this program are, unless a Debian package brought it. */
+    /**
+     * Returns the directory that contains {@code lib}. Used only if Belay was not installed from
+     * the Debian package.
+     */
     private static Path installationDir() {
         var root = Path.of(System.getProperty("belay.root", ""));
         if (Files.exists(root.resolve("docker"))) {
@@ -205,7 +214,7 @@ public final class UpdateCommand implements Callable<Integer> {
 
     private static void printRolloutStatus(Session session) throws InterruptedException {
         var response = session.client().find(VERSION_PATH);
-        // The node that was asked sees only a moment later that it was the last one.
+        // The node needs a moment to detect that all nodes have now been updated.
         for (int polls = 0;
                 polls < MAX_POLLS && response.filter(UpdateCommand::isRolloutStatusKnown).isEmpty();
                 polls++) {
@@ -258,12 +267,11 @@ public final class UpdateCommand implements Callable<Integer> {
         return minutes == 1 ? "a minute" : minutes == 10 ? "ten minutes" : minutes + " minutes";
     }
 
-    /** This program's own, as people call it. */
     private static String currentRelease() {
         return baseVersion(BuildVersion.current().release());
     }
 
-    /** What is between two releases is called as the one that it becomes. */
+    /** Strips a pre-release suffix such as {@code -SNAPSHOT}. */
     private static String baseVersion(String version) {
         return version.replaceFirst("[-~].*", "");
     }

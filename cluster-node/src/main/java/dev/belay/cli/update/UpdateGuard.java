@@ -14,20 +14,22 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
-/** Reads the cluster's state for {@link RestartRules}, and throws their refusals. */
+/**
+ * Checks that the local node can be restarted safely, by applying {@link RestartRules} to the
+ * cluster's current state.
+ */
 record UpdateGuard(Session session) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
-    /**
-     * @param node this machine's
-     */
+    /** Throws a {@link CliException} if the named node must not be restarted now. */
     void check(String node) throws InterruptedException {
         var nodes = session.client().get("/servers").body();
         throwIfRefused(RestartRules.checkNodesUp(toNodes(nodes)));
         checkQuorum(nodes, node);
         var disarmState = session.client().get("/disarm").body();
         throwIfRefused(RestartRules.checkArmed(disarmState.path("disarmed").asBoolean()));
-        // A VM that still looks for its second server gets some seconds to find one.
+        // The cluster may still be choosing a standby server for some VMs, so wait a few seconds
+        // for the outcome.
         var startNanos = TimeMark.now();
         while (true) {
             var vms = session.client().get("/vms").body();

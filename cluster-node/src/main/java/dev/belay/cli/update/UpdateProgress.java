@@ -14,22 +14,22 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Watches a node whose process starts anew until it is back and each VM is covered again that was
- * before, and tells on stderr how that goes.
- *
- * @param node its name
- * @param vmsBefore all VMs of the cluster, by name, as they were
- * @param startNanos when the old process was told to end
+ * Waits for the cluster to recover from a node restart, and reports progress on stderr. Recovery is
+ * complete when the node is ready and every VM has regained its protection against server failure.
+ * @param vmsBefore the state of all VMs before the restart, by name
+ * @param startNanos when the restart was requested
  */
 record UpdateProgress(
         Session session, String node, Map<String, VmStatus> vmsBefore, TimeMark startNanos, WaitLimit limit) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(10);
 
-    /** A node that is just back hears only then that a VM has lost its second copy meanwhile. */
+    /**
+     * The minimum time to watch the VMs, because a restarted node does not detect lost protection
+     * immediately.
+     */
     private static final Duration SETTLE_TIME = Duration.ofSeconds(2);
 
-    /** All VMs by name. */
     static Map<String, VmStatus> vmsByName(Response response) {
         var vms = new LinkedHashMap<String, VmStatus>();
         response.body().valueStream().map(VmStatus::of).forEach(vm -> vms.putIfAbsent(vm.name(), vm));
@@ -48,7 +48,10 @@ record UpdateProgress(
         report("%s restarted with %s%s".formatted(node, release, summarizeLocalVms()));
     }
 
-    /** Goes on from "alpha is back", after telling of each VM that did not run on. */
+    /**
+     * Reports each local VM that was interrupted. Returns a message suffix that says how many VMs
+     * kept running.
+     */
     private String summarizeLocalVms() throws InterruptedException {
         var localVms = vmsBefore.values().stream().filter(vm -> vm.primary().equals(node)).toList();
         var currentVms = vmsByName(session.client().get("/vms"));
@@ -71,7 +74,11 @@ record UpdateProgress(
         };
     }
 
-    /** A second copy that is made anew counts as a new right to run; the guest notices nothing. */
+    /**
+     * Returns whether the guest kept running. A new epoch (instance number) normally indicates a
+     * restart. Level {@code SYSTEM} is an exception, because replacing the VM's standby instance
+     * also changes the epoch.
+     */
     private static boolean hasKeptRunning(VmStatus before, @Nullable VmStatus after) {
         return after != null
                 && VmStatus.RUNNING_STATES.contains(after.state())
@@ -85,7 +92,7 @@ record UpdateProgress(
                 .isPresent();
     }
 
-    /** Waits for those VMs that have lost their cover meanwhile. */
+    /** Waits until the VMs that lost their protection during the restart have regained it. */
     void awaitProtection() throws InterruptedException {
         var settleDeadline = TimeMark.after(SETTLE_TIME);
         var lastReportNanos = TimeMark.now();
@@ -108,7 +115,8 @@ record UpdateProgress(
             if (currentVms.isPresent() && unprotected.isEmpty() && settleDeadline.hasPassed()) {
                 return;
             }
-            // A cluster that is being updated may not report transfers yet.
+            // Use the sync percentage, because nodes on an older release may not report the
+            // "transfer" field.
             boolean isSyncing =
                     currentVms.orElse(Map.of()).values().stream()
                             .anyMatch(vm -> unprotected.contains(vm.name()) && vm.syncPercent() >= 0);

@@ -1,4 +1,4 @@
-/** {@code belay update}. */
+/** The {@code belay update} command, which switches the local node to another release. */
 @NullMarked
 package dev.belay.cli.update;
 

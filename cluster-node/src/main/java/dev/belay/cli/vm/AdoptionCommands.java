@@ -11,7 +11,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay vm adopt} and {@code belay vm release}. */
+/**
+ * Implements {@code belay vm adopt} and {@code belay vm release}, which transfer control of a
+ * libvirt VM to Belay and back.
+ */
 final class AdoptionCommands {
     private AdoptionCommands() {}
 
@@ -59,7 +62,7 @@ final class AdoptionCommands {
         }
     }
 
-    /** Which data a VM gets that was adopted before. */
+    /** Selects the disks to use if Belay has managed this VM before. */
     static final class DiskSelection {
         @Option(
                 names = "--with-old-disks",

@@ -4,7 +4,7 @@ import dev.belay.cli.client.ApiClient;
 import dev.belay.cli.client.ApiClient.TextResponse;
 import dev.belay.cli.common.Session;
 
-/** {@code belay vm logs}. */
+/** Prints a VM's serial console output for {@code belay vm logs}. */
 final class ConsoleLogPrinter {
     private ConsoleLogPrinter() {}
 

@@ -11,7 +11,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import org.jspecify.annotations.Nullable;
 
-/** Brings a guest's bytes to a stream, and those of another stream to the guest. */
+/** Relays bytes in both directions between local streams and a guest's console WebSocket. */
 final class ConsoleRelay implements WebSocket.Listener {
     private static final int BUFFER_BYTES = 16 * 1024;
 
@@ -25,10 +25,9 @@ final class ConsoleRelay implements WebSocket.Listener {
     }
 
     /**
-     * Returns when either side has ended.
-     *
-     * @param toGuest is read by a thread of its own until it ends, or the guest does
-     * @return why it ended, if the guest's side did; otherwise empty
+     * Relays data, and blocks until either side closes the connection.
+     * @param toGuest the local input, which is read on a separate thread
+     * @return a message for the user if the remote side ended the connection, or "" otherwise
      */
     static String run(
             ApiClient client,
@@ -57,7 +56,7 @@ final class ConsoleRelay implements WebSocket.Listener {
             }
             closeReason.complete("");
         } catch (IOException | ExecutionException e) {
-            // The other direction tells more, if there is more to tell.
+            // If the connection failed, the listener callbacks supply the reason.
             closeReason.complete("");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -8,7 +8,7 @@ import dev.belay.cli.common.Session;
 import java.util.List;
 import picocli.CommandLine.Option;
 
-/** What {@code belay vm delete} does with the VM's backup schedule and snapshots. */
+/** The options of {@code belay vm delete} for removing the VM's backup schedule and snapshots. */
 final class DeleteBackupOptions {
     @Option(names = "--remove-schedule", description = "Also remove its backup schedule")
     private boolean removeSchedule;
@@ -18,7 +18,7 @@ final class DeleteBackupOptions {
             description = "Also remove its snapshots, permanently. Backups are kept")
     private boolean removeSnapshots;
 
-    /** Returns the snapshots to remove, which has to be asked while the VM exists. */
+    /** Returns the snapshots to remove. Call this before the VM is deleted. */
     List<ObjectNode> snapshotsToRemove(Session session, String name) throws InterruptedException {
         return removeSnapshots
                 ? new BackupList(session)
@@ -28,7 +28,10 @@ final class DeleteBackupOptions {
                 : List.of();
     }
 
-    /** Runs after the deletion, so that a refused deletion removes nothing. */
+    /**
+     * Removes the schedule and snapshots as requested. Call this only after the VM was deleted
+     * successfully.
+     */
     void cleanUp(Session session, String name, List<ObjectNode> snapshots)
             throws InterruptedException {
         if (removeSchedule && hasBackupSchedule(session, name)) {
@@ -40,7 +43,7 @@ final class DeleteBackupOptions {
         try {
             reportRetainedBackups(session, name);
         } catch (CliException e) {
-            // The deletion succeeded, so this must not change the exit code.
+            // The VM was deleted, so this failure must not change the exit code.
             session.err().println("WARNING: Cannot list the VM's backups: " + e.getMessage());
         }
     }
@@ -56,7 +59,8 @@ final class DeleteBackupOptions {
                             "Its backup schedule is kept, also for a new VM of that name. To remove it: belay vm backup %s --every never%n",
                             name);
         }
-        // A VM that was running exists until it has stopped.
+        // Check both existing and deleted VMs, because a deleted VM continues to exist until it has
+        // stopped.
         var backupsResponse = session.client().find(ApiPaths.vm(name) + "/backups");
         if (backupsResponse.filter(response -> !response.body().isEmpty()).isPresent()
                 || new BackupList(session).isDeletedVm(name)) {

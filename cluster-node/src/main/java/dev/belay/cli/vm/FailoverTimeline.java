@@ -6,7 +6,7 @@ import java.io.PrintWriter;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 
-/** A VM's failovers, one line for each step: when, where, what, and how long it took. */
+/** Prints a VM's failovers, with the time, location, description and duration of each step. */
 final class FailoverTimeline {
     private FailoverTimeline() {}
 
@@ -62,7 +62,9 @@ final class FailoverTimeline {
                 : "from %s to %s".formatted(from, TextTable.formatValue(failover.path("to")));
     }
 
-    /** Drops what is finer than a millisecond: no node's clock is that exact. */
+    /**
+     * Truncates to milliseconds, because node clocks are not synchronized more precisely than that.
+     */
     private static Instant parseTimestamp(String time) {
         return Instant.parse(time).truncatedTo(ChronoUnit.MILLIS);
     }

@@ -19,7 +19,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code belay vm snapshot}, {@code snapshots}, {@code revert} and {@code clone}. */
+/** Implements {@code belay vm snapshot}, {@code snapshots}, {@code revert} and {@code clone}. */
 final class SnapshotCommands {
     private SnapshotCommands() {}
 

@@ -26,14 +26,15 @@ final class SpecEditor {
     static void edit(Session session, String name) throws IOException, InterruptedException {
         var vm = session.client().get(ApiPaths.vm(name)).body();
         var yaml = new YAMLMapper();
-        // The API accepts its own output, which it recognizes by these three fields.
+        // Keep these three status fields. The API uses them to recognize a specification that was
+        // copied from one of its responses.
         var status = vm.<ObjectNode>deepCopy().retain("state", "epoch", "explanation");
         var originalYaml =
                 yaml.writeValueAsString(editableFields(vm))
                         + yaml.writeValueAsString(status)
                                 .replaceFirst("---", "# Status. Leave these fields as they are.");
         var file = Files.writeString(Files.createTempFile("belay-vm-", ".yaml"), originalYaml);
-        // The variable may contain options, as it does for git.
+        // Run the editor through a shell, because $VISUAL and $EDITOR may include arguments.
         int exitCode =
                 Tool.of(List.of("sh", "-c", "${VISUAL:-${EDITOR:-vi}} \"$1\"", "sh", file.toString()))
                         .withRedirects(Redirect.INHERIT, Redirect.INHERIT, Redirect.INHERIT)

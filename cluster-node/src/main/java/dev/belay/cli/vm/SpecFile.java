@@ -9,7 +9,10 @@ import java.nio.file.Path;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The file with a VM specification. Users often omit {@code -f}, so it is optional. */
+/**
+ * The argument that selects a VM specification file. The file can be given with {@code -f} or as a
+ * positional argument.
+ */
 final class SpecFile {
     @Option(
             names = {"-f", "--file"},
@@ -31,7 +34,10 @@ final class SpecFile {
     String file = "";
     private boolean isFromOption;
 
-    /** Returns the argument as the name of a VM that options describe. */
+    /**
+     * Returns the positional argument as a VM name. This applies when options such as {@code
+     * --memory} replace the file.
+     */
     String asVmName() {
         if (isFromOption || file.matches(".*[./].*")) {
             throw new CliException(
@@ -42,7 +48,7 @@ final class SpecFile {
     }
 
     static Content read(String file) throws IOException {
-        // JSON is YAML too; only its errors are told better when it is read as JSON.
+        // The YAML parser would accept JSON too, but the JSON parser gives better error messages.
         var contentType = file.endsWith(".json") ? "application/json" : "application/yaml";
         if (file.equals("-")) {
             return new Content(contentType, System.in.readAllBytes());

@@ -4,7 +4,7 @@ import dev.belay.cli.client.ApiPaths;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay vm addresses}. */
+/** Implements {@code belay vm addresses}, which shows a guest's IP addresses. */
 @Command(
         name = "addresses",
         description = "Show a VM's current IP addresses, as reported by its guest agent.")

@@ -20,7 +20,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code belay vm backup}. */
+/** Implements {@code belay vm backup}, which takes, schedules and verifies backups. */
 @Command(
         name = "backup",
         customSynopsis = {
@@ -38,7 +38,8 @@ final class VmBackupCommand extends VmSubcommand {
     @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
     private String name;
 
-    // Not a subcommand, because a VM may be named "verify".
+    // "verify" is parsed as the first argument rather than as a subcommand, because it is also a
+    // valid VM name.
     @Parameters(
             index = "1",
             arity = "0..1",
@@ -210,7 +211,7 @@ final class VmBackupCommand extends VmSubcommand {
         out.println(
                 "%s backed up to %s on server %s.".formatted(name, completion.backupDirectory(), completion.server()));
         out.flush();
-        // Scripts take the new backup's name from stdout.
+        // Report removals on stderr, because scripts read the new backup's name from stdout.
         completion.removedBackups().forEach(removed -> session.report("Removed the older backup " + removed));
     }
 }

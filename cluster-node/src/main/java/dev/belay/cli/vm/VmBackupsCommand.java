@@ -13,7 +13,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay vm backups}. */
+/** Implements {@code belay vm backups}, which lists backups and backup schedules. */
 @Command(
         name = "backups",
         description =

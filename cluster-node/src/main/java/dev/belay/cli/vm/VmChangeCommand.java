@@ -15,7 +15,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** {@code belay vm change}. */
+/** Implements {@code belay vm change}, which modifies a VM's specification. */
 @Command(
         name = "change",
         aliases = "edit",

@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.TypeConversionException;
 
-/** {@code belay vm …}. */
+/** Implements {@code belay vm}, which creates and manages VMs. */
 @Command(
         name = "vm",
         description = "Create and manage VMs.",
@@ -54,13 +54,16 @@ public final class VmCommand extends ApiCommand {
             "Drive name, as listed under 'cdroms' in the VM specification";
 
     /**
-     * The states that end a switchover. Whether a second server has the VM again is not waited for.
+     * The states in which a switchover or migration is complete. In state {@code Raising}, the VM
+     * has already moved and is syncing to a new standby server.
      */
     private static final Set<String> MIGRATED_STATES =
             Set.of("Running", "Raising", "Lockstep", "Stopped", "Stopping");
 
+    /** A protection level, with the VM states in which a change to that level is complete. */
     enum Level {
-        // A VM that is stopped or stopping gets no further: its level counts from its next start.
+        // A stopped or stopping VM needs no wait, because its new level takes effect at the next
+        // start.
         RESTART(Set.of("Running", "Stopped", "Stopping")),
         COMPONENT(Set.of("Running", "Stopped", "Stopping")),
         SYSTEM(Set.of("Lockstep", "Stopped", "Stopping"));
@@ -89,7 +92,10 @@ public final class VmCommand extends ApiCommand {
         super(environment);
     }
 
-    /** Takes only epochs, as a file's name behind the option would be taken for its value. */
+    /**
+     * Validates the optional value of {@code --with-old-disks}, which is an epoch (VM instance
+     * number). Without validation, a file name after the option would be taken as that value.
+     */
     static final class EpochConverter implements ITypeConverter<String> {
         @Override
         public String convert(String text) {
@@ -183,8 +189,8 @@ public final class VmCommand extends ApiCommand {
     }
 
     /**
-     * Waits for a VM that was created or, with {@code --if-missing}, was there already: somebody
-     * may have stopped that one.
+     * Waits for the VM to reach its desired state. With {@code --if-missing}, the VM may already
+     * exist and be stopped.
      */
     private static Response awaitCreated(
             JsonNode vm, WaitOptions waitOptions, boolean noStart, Session session, Response response)
@@ -312,7 +318,7 @@ public final class VmCommand extends ApiCommand {
         return connection.run(session -> {
             var oldPrimary = session.client().find(ApiPaths.vm(name)).map(VmCommand::primaryServer);
             var response = session.client().sendWithoutBody("POST", ApiPaths.vm(name) + "/switchover");
-            // The node that answers may not have read yet what was decided.
+            // The queried node may lag behind, so also wait for the primary to change.
             Predicate<Response> hasSwitched = status -> !oldPrimary.equals(Optional.of(primaryServer(status)));
             VmOutput.printStatus(session, waitOptions.awaitState(MIGRATED_STATES, hasSwitched, session, name, response));
         });
@@ -458,7 +464,8 @@ public final class VmCommand extends ApiCommand {
     int failovers(@Parameters(paramLabel = "<name>", description = NAME_HELP) String name) {
         return connection.run(session -> {
             var response = session.client().get(ApiPaths.vm(name) + "/failovers");
-            // A VM that never ran has had no failover, but there is a reason why it does not run.
+            // Failed starts are not listed as failovers, so also show the status of a VM that keeps
+            // failing to start.
             var failingVm =
                     session.json()
                             ? Optional.<Response>empty()

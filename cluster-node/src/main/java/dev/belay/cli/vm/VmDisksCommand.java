@@ -19,7 +19,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay vm disks}. */
+/**
+ * Implements {@code belay vm disks}, which lists disk files and removes the files that no VM uses.
+ */
 @Command(
         name = "disks",
         description = {
@@ -66,7 +68,6 @@ final class VmDisksCommand extends VmSubcommand {
         });
     }
 
-    /** The same answer with only these files. */
     private static Response withFiles(Response response, List<JsonNode> files) {
         var body = response.body().<ObjectNode>deepCopy();
         body.putArray("disks").addAll(files);

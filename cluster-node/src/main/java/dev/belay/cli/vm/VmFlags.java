@@ -9,7 +9,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 
-/** Describes a simple VM without a file. */
+/** The options that define a simple VM without a specification file. */
 final class VmFlags {
     @Option(
             names = "--memory",
@@ -73,7 +73,8 @@ final class VmFlags {
     }
 
     ApiClient.Content toSpecification(String name) {
-        // Proxmox and virt-install read a bare number as GiB, but a specification reads it as MiB.
+        // A size without a unit is ambiguous: it means GiB in Proxmox and virt-install, but MiB in
+        // a Belay specification.
         if (diskSize.filter(size -> size.strip().matches("[0-9]+")).isPresent()) {
             throw new CliException(
                     "The disk size needs a unit. Nothing was changed.",

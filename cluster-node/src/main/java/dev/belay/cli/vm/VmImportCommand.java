@@ -17,7 +17,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay vm import}. */
+/** Implements {@code belay vm import}, which imports VMs from other hypervisors. */
 @Command(
         name = "import",
         customSynopsis = "belay vm import <path> [--name <name>] [options]",
@@ -37,7 +37,10 @@ final class VmImportCommand extends VmSubcommand {
     @Option(names = "--print", description = "Show the VM file, and copy nothing")
     private boolean printOnly;
 
-    /** Every command inherits an option of this name, so it cannot be declared here. */
+    /**
+     * The value of {@code --name}. Every command inherits that option, so it cannot be declared
+     * here.
+     */
     private Optional<String> name = Optional.empty();
 
     @Option(
@@ -78,7 +81,7 @@ final class VmImportCommand extends VmSubcommand {
         var vms = result.path("vms");
         for (var vm : vms) {
             var vmName = vm.at("/file/name").asText();
-            // With --print, standard output is only the file.
+            // With --print, stdout must contain only the VM specification.
             vm.path("summary")
                     .forEach(
                             line -> (printOnly ? session.err() : session.out()).println(line.asText()));

@@ -7,11 +7,14 @@ import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 
-/** Prints VMs for people. */
+/** Formats VMs as human-readable text. */
 final class VmOutput {
     private VmOutput() {}
 
-    /** Adds the place in the queue to the state of each VM in a list that waits to be started. */
+    /**
+     * Returns a copy in which each VM that is waiting to start has its queue position appended to
+     * its state.
+     */
     private static JsonNode withQueuePositions(JsonNode originalVms) {
         var vms = originalVms.deepCopy();
         for (var vm : vms) {
@@ -74,7 +77,7 @@ final class VmOutput {
         return "%s: %s. %s%s".formatted(status.name(), status.state(), status.explanation(), syncNote);
     }
 
-    /** Adds a line for each VM that is not well, and for each of which only old news are known. */
+    /** Prints a line for each VM that has a problem or whose state may be stale. */
     private static void printProblems(Session session, JsonNode vms) {
         for (var vm : vms) {
             boolean isStale = vm.path("current").isBoolean() && !vm.path("current").asBoolean();

@@ -12,14 +12,12 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** Watches a VM until it is in a wished state, and tells each change on stderr. */
+/** Polls a VM until it reaches a target state, and reports each change on stderr. */
 record VmProgress(Session session, String name, WaitLimit limit) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(10);
 
-    /**
-     * @param condition what must be true of the VM, too
-     */
+    /** Blocks until the VM is in one of the states and the additional condition holds. */
     Response awaitState(Set<String> targetStates, Predicate<Response> condition) throws InterruptedException {
         var startNanos = TimeMark.now();
         var lastExplanation = "";
@@ -29,13 +27,14 @@ record VmProgress(Session session, String name, WaitLimit limit) {
             var vm = VmStatus.of(response.body());
             var state = vm.state();
             var explanation = (response.isCurrent() ? "" : "(not current) ") + vm.explanation();
-            // An answer that is not current may be out of date.
+            // A possibly stale response must not end the wait.
             if (targetStates.contains(state) && condition.test(response) && response.isCurrent()) {
                 return response;
             }
             var elapsed = startNanos.elapsed();
             boolean isCopying = response.body().hasNonNull("transfer");
-            // The figures of a copy change with every poll.
+            // While data is being copied, the numbers in the explanation change with every poll. Do
+            // not report that as a change.
             var normalizedExplanation = isCopying ? explanation.replaceAll("[0-9.]+", "") : explanation;
             boolean hasChanged = !normalizedExplanation.equals(lastExplanation);
             if (hasChanged || elapsed.minus(lastReportedAt).compareTo(REPORT_INTERVAL) >= 0) {
@@ -55,7 +54,7 @@ record VmProgress(Session session, String name, WaitLimit limit) {
         }
     }
 
-    /** The one of these states that people wish for by name. */
+    /** Chooses which target state the timeout message mentions. */
     private static String mainTargetState(Set<String> targetStates) {
         return Stream.of("Running", "Lockstep", "Stopped")
                 .filter(targetStates::contains)

@@ -7,7 +7,10 @@ import dev.belay.cli.common.Session;
 import dev.belay.os.TimeMark;
 import java.time.Duration;
 
-/** Deletes a VM and creates another under its name. The old disks stay on the servers. */
+/**
+ * Replaces a VM during a restore, by deleting it and creating a new VM with the same name. The old
+ * disks stay on the servers.
+ */
 record VmReplacement(Session session, String name) {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);

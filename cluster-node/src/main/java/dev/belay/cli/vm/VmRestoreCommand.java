@@ -23,7 +23,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay vm restore}. */
+/** Implements {@code belay vm restore}, which creates a VM from a backup. */
 @Command(
         name = "restore",
         description = {
@@ -84,7 +84,7 @@ final class VmRestoreCommand extends VmSubcommand {
                     "There is no backup in %s: it has no vm.json.".formatted(directory),
                     "Specify the directory of a single backup, such as /backup/web-20261223-031500.");
         }
-        // Before the verification, which may take long.
+        // Check the name first, because verification may take a long time.
         var name =
                 newName.or(() -> editedSpecFile.map(specFile -> readSpec(specFile).path("name").asText()))
                         .orElseGet(backup::vmName);
@@ -136,7 +136,10 @@ final class VmRestoreCommand extends VmSubcommand {
                 session, noStart ? response : waitOptions.awaitState(VmStatus.RUNNING_STATES, session, name, response));
     }
 
-    /** On a share of several clusters, the backups of different VMs have similar names. */
+    /**
+     * Prevents replacing a VM with the backup of an unrelated VM. That mistake is easy to make when
+     * clusters share their backup storage.
+     */
     private static void rejectIfFromOtherCluster(Session session, BackupDirectory backup, String name)
             throws InterruptedException {
         var clusterId =
@@ -182,7 +185,8 @@ final class VmRestoreCommand extends VmSubcommand {
             if (!Set.of("invalid-spec", "no-server-fits").contains(e.code())) {
                 throw e;
             }
-            // An installer ISO that is long gone must not prevent a restore.
+            // The error may be caused by an ISO that no longer exists, so retry with empty CD
+            // drives.
             if (BackupDirectory.ejectIsos(spec)) {
                 var response = create(session, path, spec);
                 session.err()
@@ -250,7 +254,7 @@ final class VmRestoreCommand extends VmSubcommand {
     }
 
     private ObjectNode buildSpec(Session session, BackupDirectory backup) {
-        // The backup may have been moved, or be mounted elsewhere.
+        // Update the image paths, because the backup may have been moved or mounted elsewhere.
         var spec =
                 backup.withImages(
                         editedSpecFile.map(VmRestoreCommand::readSpec).or(backup::specification).orElseThrow(),

@@ -14,7 +14,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay vm screen}. */
+/** Implements {@code belay vm screen}, which forwards a VM's screen to a local VNC port. */
 @Command(
         name = "screen",
         description = {
@@ -38,7 +38,8 @@ final class VmScreenCommand extends VmSubcommand {
     public Integer call() {
         return run(session -> {
             var path = ApiPaths.vm(name) + "/screen";
-            // Whoever has no screen hears so now, and not from a viewer.
+            // Connect once, so that an unavailable screen is reported now instead of when a viewer
+            // connects.
             ConsoleRelay.run(
                     session.client(),
                     path,

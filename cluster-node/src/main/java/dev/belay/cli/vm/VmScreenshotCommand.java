@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay vm screenshot}. */
+/** Implements {@code belay vm screenshot}, which saves a VM's screen as a PNG file. */
 @Command(
         name = "screenshot",
         description = "Save a screenshot of a VM.")

@@ -11,7 +11,7 @@ import java.util.Map;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The VMs that a command is for. */
+/** The arguments that select the VMs for a command: a list of names, or {@code --all}. */
 final class VmSelection {
     @Parameters(paramLabel = "<name>", arity = "0..*", description = "VM names")
     private List<String> names = List.of();
@@ -30,8 +30,8 @@ final class VmSelection {
     }
 
     /**
-     * Asks for all of them before it follows any. What is refused for one holds up none of the
-     * others, and is told at the end.
+     * Sends the request for every VM before handling any response. A failed request does not affect
+     * the other VMs; the last failure is thrown at the end.
      */
     void forEach(Session session, Request request, ResponseHandler handler) throws InterruptedException {
         Map<String, Response> responses = new LinkedHashMap<>();
@@ -70,7 +70,10 @@ final class VmSelection {
         return vms;
     }
 
-    /** A VM waits only for those that were started before it. */
+    /**
+     * Sorts each VM after its dependencies. A VM waits for a dependency only if the dependency's
+     * start has already been requested.
+     */
     private static List<String> inStartOrder(JsonNode vms) {
         var dependenciesByVm = new LinkedHashMap<String, JsonNode>();
         vms.forEach(vm -> dependenciesByVm.put(vm.path("name").asText(), vm.path("after")));

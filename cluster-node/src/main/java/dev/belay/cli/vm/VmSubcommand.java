@@ -5,11 +5,15 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.ParentCommand;
 
-/** A subcommand of {@code belay vm} that has its own class. {@link VmCommand} lists them. */
+/**
+ * The base class for subcommands of {@link VmCommand} that are implemented as classes rather than
+ * methods.
+ */
 abstract class VmSubcommand implements Callable<Integer> {
     @ParentCommand
     private VmCommand parent;
 
+    /** See {@link ConnectionOptions#consumeName}. */
     final Optional<String> consumeName() {
         return parent.connection.consumeName();
     }

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay vm terminal}. */
+/** Implements {@code belay vm terminal}, which attaches to a VM's serial console. */
 @Command(
         name = "terminal",
         description = {
@@ -19,7 +19,7 @@ import picocli.CommandLine.Parameters;
             "For earlier output, use belay vm logs."
         })
 final class VmTerminalCommand extends VmSubcommand {
-    /** Ctrl-], as of old: no guest needs it. */
+    /** Ctrl-], the traditional escape key, as in telnet. */
     private static final int DETACH_KEY = 0x1d;
 
     @Parameters(paramLabel = "<name>", description = "VM name")
@@ -62,7 +62,7 @@ final class VmTerminalCommand extends VmSubcommand {
         });
     }
 
-    /** Asks or sets the terminal; empty: this is none. */
+    /** Runs stty and returns its output, or "" if standard input is not a terminal. */
     private static String stty(String... args) throws IOException, InterruptedException {
         var process =
                 Tool.of(Stream.concat(Stream.of("stty"), Stream.of(args)).toList())
@@ -71,7 +71,7 @@ final class VmTerminalCommand extends VmSubcommand {
         return result.isSuccess() ? result.output() : "";
     }
 
-    /** What is typed, up to Ctrl-]. */
+    /** Wraps keyboard input, and signals end of stream when the user presses the detach key. */
     private static final class DetachableInput extends FilterInputStream {
         private boolean detached;
 
@@ -79,7 +79,9 @@ final class VmTerminalCommand extends VmSubcommand {
             super(keys);
         }
 
-        /** Waits for one byte only: a key must not wait for the next one. */
+        /**
+         * Returns as soon as any input is available, so that each keystroke is sent immediately.
+         */
         @Override
         public int read(byte[] buffer, int offset, int length) throws IOException {
             int count = detached ? -1 : in.read(buffer, offset, length);

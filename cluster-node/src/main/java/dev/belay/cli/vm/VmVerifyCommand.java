@@ -10,7 +10,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code belay vm verify}. */
+/** Implements {@code belay vm verify}, which compares and repairs the copies of mirrored disks. */
 @Command(
         name = "verify",
         description = {

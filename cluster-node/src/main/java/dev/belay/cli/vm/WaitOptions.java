@@ -9,7 +9,10 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** Whether to wait until a VM reaches the requested state, and how long. */
+/**
+ * The options for waiting until a VM reaches the requested state. Without {@code --wait}, all
+ * methods return the initial response immediately.
+ */
 final class WaitOptions {
     static final Set<String> STOPPED_STATES = Set.of("Stopped");
 
@@ -31,8 +34,8 @@ final class WaitOptions {
     private int defaultSeconds = DEFAULT_TIMEOUT_SECONDS;
 
     /**
-     * Waits until the VM is stopped. If the user set no limit, that is as long as the guest may
-     * take, and a while for it to be killed.
+     * Waits until the VM is stopped. The default timeout allows for a guest that fails to shut down
+     * and has to be killed.
      */
     Response awaitStopped(Session session, String name, Response initialResponse) throws InterruptedException {
         return awaitStateAfterShutdown(STOPPED_STATES, session, name, initialResponse);

@@ -1,4 +1,4 @@
-/** {@code belay vm} and its subcommands. */
+/** The {@code belay vm} command and its subcommands. */
 @NullMarked
 package dev.belay.cli.vm;
 

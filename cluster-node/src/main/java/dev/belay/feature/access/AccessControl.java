@@ -24,7 +24,10 @@ import org.apache.pekko.http.javadsl.server.Route;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Stands before all routes: a request gets to one only if whoever sent it may call it. */
+/**
+ * Guards all routes of the HTTP API. A request reaches its handler only if it passes
+ * authentication, the cross-site check, authorization and the rate limit.
+ */
 public final class AccessControl extends AllDirectives implements HttpApi.Guard {
     private static final Logger LOG = LoggerFactory.getLogger(AccessControl.class);
 
@@ -45,7 +48,7 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
             Optional<Operation> operation,
             Function<HttpRequest, Route> handler) {
         if (operation.filter(Operation::isPublic).isPresent()) {
-            // Only the health is answered by any name.
+            // Public GET requests, such as the health check, are served under any host name.
             return request.method().equals(HttpMethods.GET)
                     ? handler.apply(Reauthentication.attachCheck(request, () -> isTrusted(request)))
                     : crossSiteRefusal(request)
@@ -85,7 +88,8 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
                     request.method().value(),
                     FieldReader.toDisplayText(request.getUri().getPathString()));
         }
-        // A login may end while somebody still listens.
+        // A session may expire while a response is still streaming. The attached check lets the
+        // handler detect that.
         return Reauthentication.attachCheck(
                 caller.attachTo(request),
                 () ->
@@ -94,12 +98,12 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
                                 .isPresent());
     }
 
-    /** Whether this node answers whoever sent the request more than a stranger. */
+    /** Returns whether the request is authenticated and passes the cross-site check. */
     private boolean isTrusted(HttpRequest request) {
         return authenticator.authenticate(request).isPresent() && crossSiteRefusal(request).isEmpty();
     }
 
-    /** Tells why somebody may not do that; empty: they may. */
+    /** Returns why the caller may not perform the operation, or empty if it is permitted. */
     private static Optional<Problem> permissionRefusal(
             HttpRequest request, Caller caller, Operation operation) {
         if (caller.isRoot()) {
@@ -130,8 +134,8 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
     }
 
     /**
-     * Limits how many questions are answered. Orders always pass: nobody's loop keeps an operator
-     * from giving one.
+     * Limits the rate of GET requests. Other methods always pass, so that a client's polling loop
+     * cannot block an operator's command.
      */
     private Route withRateLimit(HttpRequest request, Supplier<Route> routes) {
         return !request.method().equals(HttpMethods.GET) || rateLimiter.tryAcquire()
@@ -143,7 +147,7 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
         return complete(Responses.problem(problem, request.getUri().getPathString(), headers));
     }
 
-    /** Tells why a page of another site may have sent the request; empty: none did. */
+    /** Returns an error if another site's page may have sent the request, or else empty. */
     private Optional<Problem> crossSiteRefusal(HttpRequest request) {
         return authenticator.hasValidAuthorizationHeader(request) ? Optional.empty() : crossSiteCheck.refusal(request);
     }

@@ -30,7 +30,9 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /users} and {@code /tokens}: whom the cluster lets in, and as what. */
+/**
+ * Serves {@code /users} and {@code /tokens}, which manage the cluster's accounts and their roles.
+ */
 public record AccessResource(ApiContext api, AccountStore store) implements Resource {
     private static final String NAME_FORMAT =
             "1 to 40 characters (a-z, 0-9, '.' or '-'), starting with a letter";
@@ -38,9 +40,9 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
     private static final int MAX_NAME_LENGTH = 40;
 
     /**
-     * A person as the API shows them.
-     *
-     * @param invitedUntil until when they may choose a password; null: they have one
+     * A user as the API shows it.
+     * @param invitedUntil the deadline for choosing a password, or empty if the user already has a
+     * password
      */
     public record UserView(
             String name,
@@ -62,7 +64,8 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
     }
 
     /**
-     * @param from which machine or browser
+     * An active login session.
+     * @param from the machine or browser that logged in
      */
     public record LoginView(String from, @WireName("end") Instant expiresAt) {}
 
@@ -79,17 +82,17 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
     }
 
     /**
-     * What a new user needs to log in for the first time.
-     *
-     * @param code lets them choose a password, once. After a dot it has the fingerprint of the
-     *     certificate that the node has made itself, if it has
-     * @param api where to do that
+     * The details that a new user needs to log in for the first time.
+     * @param code the single-use code for choosing a password. If the node has a self-signed
+     * certificate, a dot and the certificate's fingerprint are appended.
+     * @param api the URL of the API at which to redeem the code
      */
     public record InvitationView(
             String name, Role role, List<String> vms, @WireName("word") String code, String api, @WireName("end") Instant expiresAt) {}
 
     /**
-     * @param token the word itself, which is shown only here
+     * A newly issued token.
+     * @param token the secret value, which is never shown again
      */
     public record NewToken(String name, Role role, List<String> vms, String token, @WireName("end") Instant expiresAt) {}
 

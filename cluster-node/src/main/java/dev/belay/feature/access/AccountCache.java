@@ -21,12 +21,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 
 /**
- * Who may ask, as this node knows it. When its process starts, it has not read the journal yet, and
- * would take the cluster for one without accounts, which lets everybody in. So a file remembers
- * that there are some.
+ * This node's view of the cluster's accounts.
+ *
+ * <p>A node that has just started has not read the journal (the replicated cluster log) yet. It
+ * would conclude that the cluster has no accounts, and therefore admit every caller. A marker file
+ * prevents that by recording that accounts exist.
  */
 public final class AccountCache implements AccountStore {
-    /** There are accounts, but nobody is known yet. */
+    /** A placeholder that requires authentication but contains no credentials. */
     private static final Accounts NOT_LOADED = new Accounts(1, List.of(), List.of());
 
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(2);
@@ -41,8 +43,10 @@ public final class AccountCache implements AccountStore {
     private volatile boolean accountsEntityStarted;
 
     /**
-     * @param startAccountsEntity lets this node decide about accounts; runs once, when all nodes understand them
-     * @param hasAccountsListener hears again and again whether there are any
+     * Creates the cache.
+     * @param startAccountsEntity starts the actor that processes account changes. It is called
+     * once, when all nodes run a version that supports accounts.
+     * @param hasAccountsListener is called on every refresh, with true if any accounts exist
      */
     public AccountCache(NodeContext node, Runnable startAccountsEntity, Consumer<Boolean> hasAccountsListener) {
         this.node = node;
@@ -70,7 +74,6 @@ public final class AccountCache implements AccountStore {
         return hasAccounts && !accounts.requiresAuthentication() ? NOT_LOADED : accounts;
     }
 
-    /** Whether the cluster's version has accounts at all. */
     private boolean clusterSupportsAccounts() {
         return node.reader().version() > ClusterVersion.FIRST;
     }
@@ -94,8 +97,9 @@ public final class AccountCache implements AccountStore {
     }
 
     /**
-     * Waits until this node has read the change. Otherwise somebody who has just logged in would be
-     * a stranger with the next request. A node that was cut off meanwhile gives up.
+     * Waits until this node has read the change from the journal. Otherwise the next request of a
+     * user who has just logged in would be rejected. The wait is bounded, because the node may have
+     * been partitioned in the meantime.
      */
     private Reply<Accounts> awaitVisible(Reply<Accounts> reply) {
         if (reply instanceof Reply.Done<Accounts>(var stored)) {

@@ -6,17 +6,18 @@ import dev.belay.decision.access.RequestAudited;
 import dev.belay.entity.Reply;
 import java.util.concurrent.CompletionStage;
 
-/** The users and tokens, as this node knows them. */
+/** Reads and changes the cluster's users and tokens. Reads return this node's local view. */
 public interface AccountStore {
     Accounts accounts();
 
     TokenSessions tokenSessions();
 
     /**
-     * Whether this node has read the accounts. Until then it may take a cluster for an open one.
+     * Returns whether this node has loaded the accounts. Until then, the cluster may wrongly appear
+     * to need no authentication.
      */
     boolean isLoaded();
 
-    /** Changes the accounts. Once the change is confirmed, {@link #accounts} has it. */
+    /** Changes the accounts. After a successful reply, {@link #accounts} reflects the change. */
     CompletionStage<Reply<Accounts>> request(AccessInput request, RequestAudited audit);
 }

@@ -16,17 +16,15 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * The names by which people call this cluster's nodes, as far as this machine's own files tell
- * them. A name server is not asked: whoever owns a name may let it lead to any address.
+ * The host names under which clients may address this cluster's nodes, derived from the
+ * configuration and this machine's own files. DNS is not consulted, because the owner of any domain
+ * can point it to any address.
  */
 final class AllowedHosts {
     private static final String LOCALHOST = "localhost";
 
     private final Set<String> names = new HashSet<>();
 
-    /**
-     * @param fileSystemRoot of the file system
-     */
     AllowedHosts(Endpoint endpoint, Collection<NodeInfo> nodes, Path fileSystemRoot) {
         Stream.concat(
                         Stream.of(endpoint.address()),
@@ -42,13 +40,13 @@ final class AllowedHosts {
     }
 
     /**
-     * Whether a request to this name is meant for a node.
-     *
+     * Returns whether a request to the given host is meant for a node.
      * @param host a name or an address, with or without a port
      */
     boolean isAllowed(String host) {
         var name = hostOf(host);
-        // No site has an address as its name, nor one without a dot, nor one below localhost.
+        // An external site's name cannot be an IP address, a name without a dot, or a subdomain of
+        // localhost.
         return name.startsWith("[")
                 || NicAddresses.isIpAddress(name)
                 || !name.contains(".")
@@ -56,7 +54,7 @@ final class AllowedHosts {
                 || names.contains(name);
     }
 
-    /** The other names in a line that has a node's name or address. */
+    /** Adds all names from each line of the hosts file that contains a node's name or address. */
     private void addAliases(Path hostsFile) {
         var aliases = new ArrayList<String>();
         readTokenizedLines(hostsFile)
@@ -67,7 +65,7 @@ final class AllowedHosts {
         names.addAll(aliases);
     }
 
-    /** What a short name stands for in this machine's own domains. */
+    /** Adds {@code name.domain} for every combination of a short name and a DNS search domain. */
     private void addQualifiedNames(Path resolvConf) {
         var domains =
                 readTokenizedLines(resolvConf)
@@ -95,11 +93,11 @@ final class AllowedHosts {
         try {
             return Files.readAllLines(file).stream();
         } catch (IOException e) {
-            return Stream.empty(); // A machine may well have none.
+            return Stream.empty(); // These files are optional.
         }
     }
 
-    /** The name or address in a URL, or in what stands there without a path. */
+    /** Returns the host name or address in a URL or in a bare {@code host:port}. */
     private static String hostOf(String url) {
         return authority(url)
                 .strip()
@@ -108,7 +106,7 @@ final class AllowedHosts {
                 .toLowerCase(Locale.ROOT);
     }
 
-    /** The same with its port. */
+    /** Returns the URL without its scheme and path. */
     static String authority(String url) {
         return url.replaceFirst("^[A-Za-z][A-Za-z0-9+.-]*://", "").replaceFirst("/.*$", "");
     }

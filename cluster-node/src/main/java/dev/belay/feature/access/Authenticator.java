@@ -19,12 +19,18 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.RemoteAddress;
 
 /**
- * Tells who sent a request. A word that lets somebody in says it first, also on this machine;
- * otherwise root is known here, and until the first account everybody whom the configuration lets
- * in.
+ * Identifies the sender of a request.
+ *
+ * <p>A valid token or session takes precedence, even for local requests. A token either belongs to
+ * an account or is the shared token from the node's configuration. The local root user needs no
+ * credentials. Until the first account exists, anonymous callers are also admitted if they are
+ * local or the configuration allows it.
  */
 final class Authenticator {
-    /** A proxy tells by these that it speaks for others. So it may run as root. */
+    /**
+     * Headers that mark a proxied request. Such a request never counts as root, so a proxy can
+     * safely run as root.
+     */
     private static final List<String> PROXY_HEADERS = List.of("Forwarded", "X-Forwarded-For", "Via");
 
     private final SharedTokenAuth sharedToken;
@@ -42,7 +48,7 @@ final class Authenticator {
         this.clock = clock;
     }
 
-    /** Empty: nobody whom this node knows. */
+    /** Returns the caller, or empty if the request is not authenticated. */
     Optional<Caller> authenticate(HttpRequest request) {
         return identify(request).map(caller -> caller.withAddress(remoteHost(request)));
     }
@@ -68,7 +74,10 @@ final class Authenticator {
                 .or(() -> identifyWithoutToken(request, currentAccounts));
     }
 
-    /** Returns the shared token's session in the request's cookie, even if it has ended. */
+    /**
+     * Returns the session from the request's cookie if that session was opened with the shared
+     * token. The session may have expired or been revoked.
+     */
     Optional<TokenSession> tokenSession(HttpRequest request) {
         return SessionResource.sessionCookie(request).flatMap(sharedToken::verifySession);
     }
@@ -95,8 +104,8 @@ final class Authenticator {
     }
 
     /**
-     * Whether a request has a word in its header that lets somebody in. Then no page of another
-     * site sent it: browsers add cookies by themselves, but never such a header.
+     * Returns whether the {@code Authorization} header contains a valid token. Such a request
+     * cannot be a cross-site forgery: browsers add cookies automatically, but never this header.
      */
     boolean hasValidAuthorizationHeader(HttpRequest request) {
         var authorization = authorization(request);
@@ -106,7 +115,7 @@ final class Authenticator {
                         .isPresent();
     }
 
-    /** What a stranger is told. */
+    /** Returns the error for an unauthenticated request. */
     Problem refusal(HttpRequest request) {
         boolean hasCredentials =
                 authorization(request).isPresent() || SessionResource.sessionCookie(request).isPresent();
@@ -115,7 +124,7 @@ final class Authenticator {
                 : SharedTokenAuth.unauthorized(hasCredentials, accounts.get().requiresAuthentication());
     }
 
-    /** What somebody is told whom this node may know in a moment. */
+    /** Returns the error that asks the caller to retry after this node has loaded the accounts. */
     static Problem accountsNotLoaded() {
         return new Problem(
                 Problem.Code.NOT_READY,
@@ -127,7 +136,10 @@ final class Authenticator {
         return request.getHeader("Authorization").map(HttpHeader::value);
     }
 
-    /** The other end of the connection itself: a header about it can be written by anybody. */
+    /**
+     * Returns the peer address of the connection. Forwarding headers are ignored, because any
+     * client can forge them.
+     */
     static Optional<InetAddress> remoteAddress(HttpRequest request) {
         return request.getAttribute(AttributeKeys.remoteAddress).flatMap(RemoteAddress::getAddress);
     }

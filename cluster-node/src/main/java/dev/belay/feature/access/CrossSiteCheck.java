@@ -17,13 +17,13 @@ import org.apache.pekko.http.javadsl.model.HttpMethods;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
- * Refuses what pages of other sites have a browser send. Nobody needs the token on loopback, so any
- * page that is open there could otherwise stop VMs.
+ * Rejects requests that a browser sends on behalf of another site. Loopback requests may need no
+ * token, so without this check any web page in a local browser could stop VMs.
  *
- * <p>Such a page has two ways. It can send an order to this node's address: then the browser names
- * the page's site as {@code Origin}. Or its own site's name becomes this node's address once the
- * page is open (DNS rebinding): then only that name, in {@code Host}, gives it away. With HTTPS the
- * second way is shut, as no certificate of this node has that name.
+ * <p>There are two attacks. First, a page can send a command to this node's address. The {@code
+ * Origin} header reveals that. Second, the page's domain can be pointed to this node's address
+ * after the page has loaded (DNS rebinding). Only the {@code Host} header reveals that. HTTPS
+ * prevents DNS rebinding, because this node has no certificate for the page's domain.
  */
 final class CrossSiteCheck {
     private static final int MAX_DISPLAY_LENGTH = 100;
@@ -31,12 +31,15 @@ final class CrossSiteCheck {
     private final boolean usesTls;
     private final AllowedHosts allowedHosts;
 
-    /** Where people open pages of nodes, also through a proxy that names itself in no request. */
+    /**
+     * The host and port of each node's configured API URL. This covers proxies that rewrite the
+     * {@code Host} header.
+     */
     private final Set<String> allowedOrigins;
 
     /**
-     * @param nodes by whose names and addresses people may call this one, too
-     * @param fileSystemRoot of the file system
+     * Creates the check.
+     * @param nodes the cluster's nodes, whose names and addresses are all accepted as the host
      */
     CrossSiteCheck(Endpoint endpoint, Collection<NodeInfo> nodes, Path fileSystemRoot) {
         usesTls = endpoint.tls().isPresent();
@@ -47,14 +50,15 @@ final class CrossSiteCheck {
                         .collect(Collectors.toUnmodifiableSet());
     }
 
-    /** Tells why a request may come from such a page; empty: it does not. */
+    /** Returns an error if the request may come from another site's page, or else empty. */
     Optional<Problem> refusal(HttpRequest request) {
         var host = request.getHeader("Host").map(HttpHeader::value).orElse("");
-        // Every browser names a host, and an old program may not.
+        // Browsers always send a Host header, but old non-browser clients may omit it.
         if (!usesTls && !host.isEmpty() && !allowedHosts.isAllowed(host)) {
             return Optional.of(unknownHostProblem(host));
         }
-        // A browser lets any page open a WebSocket, and read it.
+        // A WebSocket upgrade is checked like a write, because browsers let any page open a
+        // WebSocket and read from it.
         boolean isPlainRead =
                 (request.method().equals(HttpMethods.GET)
                                 || request.method().equals(HttpMethods.HEAD))

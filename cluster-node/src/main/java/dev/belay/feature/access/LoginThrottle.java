@@ -10,35 +10,39 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Slows down whoever guesses passwords. It counts for a name and an address together, so that
- * nobody locks out somebody else; and for the address alone, so that nobody keeps the node busy
- * with ever new names.
+ * Slows down password guessing.
+ *
+ * <p>Failures are counted for each combination of user name and client address, so that an attacker
+ * at one address cannot lock out a user at another. They are also counted per address alone, so
+ * that an attacker cannot keep the node busy by trying many names.
  */
 final class LoginThrottle {
     private static final Logger LOG = LoggerFactory.getLogger(LoginThrottle.class);
 
-    /** People mistype. */
     private static final int MAX_FAILURES_PER_USER = 5;
 
-    /** Several people may sit behind one address. */
+    /** Higher than the per-user limit, because several users may share an address. */
     private static final int MAX_FAILURES_PER_ADDRESS = 20;
 
     private static final Duration THROTTLE_DELAY = Duration.ofSeconds(10);
     private static final long FAILURE_EXPIRY_NANOS = Duration.ofHours(1).toNanos();
 
-    /** Somebody who guesses with ever new names fills the log no faster than with one. */
+    /**
+     * The minimum time between any two warnings, so that an attacker cannot flood the log by trying
+     * many names.
+     */
     private static final long WARNING_INTERVAL_NANOS = Duration.ofMinutes(1).toNanos();
 
     private static final int MAX_ENTRIES = 10_000;
 
-    /** The longest untouched one first. */
+    /** Ordered from least to most recently used. */
     private final Map<Key, FailureCount> counts = new LinkedHashMap<>(16, 0.75f, true);
 
     private final LongSupplier nanoClock;
     private Optional<Long> lastWarningNanos = Optional.empty();
 
     /**
-     * @param name empty: whichever they try
+     * Identifies a failure counter. An empty name stands for all user names tried from the address.
      */
     private record Key(Optional<String> name, String address) {
         static List<Key> forAttempt(String name, String address) {
@@ -52,23 +56,17 @@ final class LoginThrottle {
         }
     }
 
-    /**
-     * @param lastAttemptNanos when the last try began
-     */
     private record FailureCount(int failures, long lastAttemptNanos) {}
 
-    /**
-     * @param nanoClock a clock that never jumps
-     */
+    /** Creates a throttle that measures time with the given monotonic clock. */
     LoginThrottle(LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
     }
 
     /**
-     * Counts a try as a wrong one until {@link #onSuccess} says otherwise, so that many at once count,
-     * too.
-     *
-     * @return how long to wait before a try is taken up; empty: this one is
+     * Counts an attempt as failed until {@link #onSuccess} is called, so that concurrent attempts
+     * are also limited.
+     * @return how long the client must wait, or empty if this attempt may proceed
      */
     synchronized Optional<Duration> beginAttempt(String name, String address) {
         long now = nanoClock.getAsLong();
@@ -93,7 +91,10 @@ final class LoginThrottle {
                 .orElse(new FailureCount(0, now));
     }
 
-    /** The try was not taken up after all: its password was compared with none. */
+    /**
+     * Removes an attempt from the failure counts, for example because its password was never
+     * checked.
+     */
     synchronized void cancelAttempt(String name, String address) {
         for (var key : Key.forAttempt(name, address)) {
             counts.computeIfPresent(
@@ -109,10 +110,9 @@ final class LoginThrottle {
     }
 
     /**
-     * Tells the log once that somebody guesses.
-     *
-     * @param userExists whether there is such a name. If not, it is not shown: people type their
-     *     password in the wrong place, too
+     * Logs a warning if this failure starts the throttling.
+     * @param userExists whether the user exists. Unknown names are not logged, because they may be
+     * passwords typed into the wrong field.
      */
     synchronized void onFailure(String name, boolean userExists, String address) {
         long now = nanoClock.getAsLong();

@@ -8,7 +8,10 @@ import java.util.regex.Pattern;
 import org.bouncycastle.crypto.generators.Argon2BytesGenerator;
 import org.bouncycastle.crypto.params.Argon2Parameters;
 
-/** An Argon2id hash with its salt and cost, and the two text formats that store it. */
+/**
+ * An Argon2id hash with its salt and cost. It is stored either in the standard PHC (Password
+ * Hashing Competition) string format or in the legacy format {@code salt$hash}.
+ */
 final class PasswordHash {
     static final int SALT_BYTES = 16;
     private static final int HASH_BYTES = 32;
@@ -16,13 +19,19 @@ final class PasswordHash {
     /** The first cluster version in which all nodes read PHC strings. */
     private static final int PHC_MIN_CLUSTER_VERSION = 4;
 
-    /** The cost of new PHC strings. It can rise up to {@link #MAX_COST}. */
+    /**
+     * The cost of new hashes in the PHC format. A later release may increase it, up to {@link
+     * #MAX_COST}.
+     */
     private static final Cost CURRENT_COST = new Cost(19 * 1024, 2, 1);
 
-    /** The legacy format, {@code salt$hash}, implies this cost, so it must never change. */
+    /** This value must never change, because the legacy format does not store its cost. */
     private static final Cost LEGACY_COST = new Cost(19 * 1024, 2, 1);
 
-    /** A stored hash must not exhaust the node's heap or stall other logins. */
+    /**
+     * Limits the cost of stored hashes, so that verifying a password cannot exhaust the heap or
+     * stall other logins.
+     */
     private static final Cost MAX_COST = new Cost(48 * 1024, 10, 4);
 
     private static final Pattern PHC_FORMAT =
@@ -31,7 +40,10 @@ final class PasswordHash {
     private static final Pattern LEGACY_FORMAT =
             Pattern.compile("([A-Za-z0-9+/]{22})==\\$([A-Za-z0-9+/]{43})=");
 
-    /** Takes as long to compare as a real hash. */
+    /**
+     * A placeholder for a missing hash. Checking a password against it takes as long as a real
+     * check.
+     */
     static final PasswordHash DUMMY =
             new PasswordHash(CURRENT_COST, new byte[SALT_BYTES], new byte[HASH_BYTES]);
 
@@ -54,7 +66,7 @@ final class PasswordHash {
         this.hash = hash;
     }
 
-    /** Hashes a password in the newest format that all nodes of this cluster version can verify. */
+    /** Hashes a password, using the newest format that the given cluster version supports. */
     static String create(String password, byte[] salt, int clusterVersion) {
         var base64 = Base64.getEncoder();
         if (clusterVersion < PHC_MIN_CLUSTER_VERSION) {

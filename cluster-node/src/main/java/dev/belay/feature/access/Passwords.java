@@ -18,8 +18,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Passwords as Argon2id hashes. Each takes 19 MiB, of the 160 that a node has, so there is one at a
- * time; and in a thread of its own, as a lease does not wait for it.
+ * Hashes and verifies passwords with Argon2id.
+ *
+ * <p>Each hash needs 19 MiB of the node's 160 MiB heap, so only one is computed at a time. Hashing
+ * runs on a dedicated thread, so that it cannot delay lease renewal. A server may run VMs only
+ * while its lease is valid.
  */
 final class Passwords {
     static final int MIN_LENGTH = 8;
@@ -31,8 +34,8 @@ final class Passwords {
     private static final SecureRandom RANDOM = new SecureRandom();
 
     /**
-     * Each hash leaves garbage of an eighth of the node's memory. Whoever tries passwords all day
-     * must not keep the node collecting that.
+     * Each hash turns an eighth of the heap into garbage. The limit keeps sustained password
+     * guessing from causing constant garbage collection.
      */
     private static final RequestRateLimiter RATE_LIMITER =
             new RequestRateLimiter(new ApiLimits.Rate(1, 20), System::nanoTime);
@@ -67,9 +70,9 @@ final class Passwords {
     }
 
     /**
-     * Whether this is the password.
-     *
-     * @param storedHash empty: there is none. The answer takes as long, so nobody learns who has one
+     * Returns whether the password matches the stored hash.
+     * @param storedHash empty if there is no stored password. The check then takes just as long, so
+     * its timing does not reveal which users have a password.
      */
     static boolean verify(String password, Optional<SecretHash> storedHash) {
         return submit(() -> {

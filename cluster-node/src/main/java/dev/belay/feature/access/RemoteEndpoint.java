@@ -17,8 +17,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lets people on other machines in, by HTTPS, where the configured endpoint answers this machine
- * alone. It opens with the cluster's first account, or at once with {@code http.remote}.
+ * Serves the API over HTTPS to other machines when the configured endpoint listens only on
+ * loopback. The listener opens when the cluster's first account is created, or immediately with
+ * {@code http.remote}.
  */
 public final class RemoteEndpoint {
     private static final Logger LOG = LoggerFactory.getLogger(RemoteEndpoint.class);
@@ -40,11 +41,15 @@ public final class RemoteEndpoint {
         this.remoteLoginAllowed = remoteLoginAllowed;
     }
 
-    /** The configured endpoint, and where people on other machines log in. */
+    /**
+     * Returns the configured endpoint. If it serves only plain HTTP on loopback, this method adds
+     * an address and a certificate for remote login.
+     */
     public static Endpoint resolve(NodeSettings settings) {
         var endpoint = settings.endpoint();
         var address = HostAddress.withoutBrackets(settings.self().address());
-        // A trial's only node has no other address than the one on which it listens already.
+        // A single-node cluster may use loopback as its node address. The endpoint then already
+        // listens on that address.
         if (!endpoint.isPlainLoopback()
                 || endpoint.port() == 0
                 || address.equals(endpoint.address())) {
@@ -65,7 +70,10 @@ public final class RemoteEndpoint {
         }
     }
 
-    /** Opens it once remote login is allowed, and closes it with the actor system. */
+    /**
+     * Returns a task that opens the listener once remote login is allowed. The listener closes with
+     * the actor system.
+     */
     public static PeriodicTask createTask(
             ActorSystem<?> system,
             Endpoint externalEndpoint,

@@ -7,7 +7,10 @@ import java.math.BigInteger;
 import java.security.SecureRandom;
 import java.util.Locale;
 
-/** Makes words that nobody guesses, of letters and digits, as people copy them into commands. */
+/**
+ * Generates and hashes random secrets. They consist of letters and digits, so that users can paste
+ * them into shell commands.
+ */
 public final class Secrets {
     private static final int TOKEN_BITS = 256;
     private static final int INVITATION_BITS = 128;
@@ -20,7 +23,10 @@ public final class Secrets {
         return randomString(TOKEN_BITS);
     }
 
-    /** Short, and in groups: somebody may have to type it. */
+    /**
+     * Returns a new invitation code, which is short and hyphenated because a user may have to type
+     * it.
+     */
     public static String newInvitationCode() {
         return Fingerprint.hyphenate(randomString(INVITATION_BITS));
     }
@@ -34,9 +40,9 @@ public final class Secrets {
     }
 
     /**
-     * Returns the secret of an invitation as somebody has typed or pasted it: alone, or at the end
-     * of the line that {@code belay user add} printed. The certificate's fingerprint after the dot
-     * is for the client, and no part of the secret.
+     * Returns the hash of an invitation code. The input is either the code alone or the whole line
+     * that {@code belay user add} printed. The code may be followed by a dot and a certificate
+     * fingerprint, which are not hashed.
      */
     public static SecretHash hashInvitation(String input) {
         var line = input.strip();
@@ -44,12 +50,18 @@ public final class Secrets {
         return secretHash(code.replace("-", "").toLowerCase(Locale.ROOT));
     }
 
-    /** Nobody who reads it finds the word, which is too long to be tried out. */
+    /**
+     * Hashes a token for storage. A fast hash suffices, because tokens are too long for brute
+     * force.
+     */
     static SecretHash secretHash(String token) {
         return new SecretHash(hash(token));
     }
 
-    /** The cluster log keeps only this hash, so reading the log reveals no token. */
+    /**
+     * Returns the token's SHA-256 in hex. The cluster log stores only this hash, so reading the log
+     * reveals no token.
+     */
     public static String hash(String token) {
         return Sha256.hex(token);
     }

@@ -38,9 +38,8 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.http.javadsl.model.headers.RawHeader;
 
 /**
- * {@code /session}: somebody shows a password or a token once, and gets a word that lets them in
- * from then on. It comes as a cookie. No script can read that, and pages of other sites do not send
- * it.
+ * Serves {@code /session}, where a client exchanges a password or token for a session cookie.
+ * Scripts cannot read the cookie, and browsers do not send it with cross-site requests.
  */
 public final class SessionResource implements Resource {
     private static final int MAX_NAME_LENGTH = 60;
@@ -66,11 +65,12 @@ public final class SessionResource implements Resource {
     }
 
     /**
-     * Who is logged in.
-     *
-     * @param expiresAt null: it does not end by itself
-     * @param loginUrl where people on other machines log in; null: the configuration says it
-     * @param certificate the fingerprint of the one that this node has made itself, and shows there
+     * The current session as the API shows it.
+     * @param expiresAt empty if the session does not expire
+     * @param loginUrl the URL for logging in from other machines, or empty if only the configured
+     * endpoint is served
+     * @param certificate the fingerprint of the self-signed certificate that this node presents at
+     * that URL
      */
     public record SessionView(
             boolean open,
@@ -93,10 +93,10 @@ public final class SessionResource implements Resource {
     }
 
     /**
-     * What somebody types to log in.
-     *
-     * @param invitation instead of a name, for the first time
-     * @param from which machine or browser
+     * The body of a login request.
+     * @param invitation the invitation code, which a user sends instead of a name at the first
+     * login
+     * @param from the machine or browser that is logging in
      */
     private record LoginAttempt(
             Optional<String> name, Optional<String> invitation, String password, String from) {}
@@ -251,7 +251,7 @@ public final class SessionResource implements Resource {
         return Responses.json(200, view(caller));
     }
 
-    /** Returns the stored hash if the password is right. */
+    /** Returns the stored hash if the password is correct, and fails otherwise. */
     private SecretHash checkPassword(String name, String address, String password) {
         throttle.beginAttempt(name, address)
                 .ifPresent(delay -> {
@@ -313,7 +313,10 @@ public final class SessionResource implements Resource {
                                 endpoint.tls().isPresent() ? "; Secure" : ""));
     }
 
-    /** Ends the session and deletes its cookie. Tokens themselves stay valid. */
+    /**
+     * Ends the session and deletes its cookie. If the session was opened with an API token, that
+     * token stays valid.
+     */
     private HttpResponse close(HttpRequest request) {
         QueryParameters.of(request);
         var caller = Caller.of(request);
@@ -343,7 +346,6 @@ public final class SessionResource implements Resource {
         submit(caller.name(), caller.address(), new AccessInput.LogOut(Secrets.secretHash(sessionToken)));
     }
 
-    /** What this request has of it. */
     static Optional<String> sessionCookie(HttpRequest request) {
         return request.getHeader("Cookie")
                 .flatMap(header ->

@@ -28,17 +28,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens and revokes the shared token's browser sessions. Thread-safe.
+ * Opens and revokes the browser sessions that are based on the cluster's shared API token. This
+ * class is thread-safe.
  *
- * <p>Only logouts are stored, so logging in needs no quorum. Each node also keeps them in a file,
- * for when the cluster log is unavailable or its version is too old.
+ * <p>Only logouts (revocations) are written to the replicated cluster log, so logging in needs no
+ * quorum. Each node also keeps the logouts in a file, in case the cluster log is unavailable or the
+ * cluster version is too old to replicate them.
  */
 public final class TokenSessions {
     private static final Logger LOG = LoggerFactory.getLogger(TokenSessions.class);
     private static final Duration LIFETIME = Duration.ofHours(12);
     private static final Duration MAX_CLOCK_SKEW = Duration.ofHours(1);
 
-    /** The first cluster version that replicates logouts. */
     private static final int REPLICATION_MIN_CLUSTER_VERSION = 4;
 
     private final ClusterReader reader;
@@ -49,7 +50,8 @@ public final class TokenSessions {
     private RevokedSessions lastSaved;
 
     /**
-     * @param file empty to keep this node's copy in memory only
+     * Loads the saved logouts.
+     * @param file the file that stores this node's logouts, or empty to keep them only in memory
      */
     public TokenSessions(
             ClusterReader reader,
@@ -77,14 +79,16 @@ public final class TokenSessions {
                 && !replicatedRevocations().isRevoked(session);
     }
 
-    /** Ends a session on this node at once. If storing that fails, {@link #sync} retries. */
+    /**
+     * Ends a session on this node immediately. If storing the logout fails, {@link #sync} retries.
+     */
     CompletionStage<Reply<RevokedSessions>> revoke(TokenSession session, RequestAudited audit) {
         revoked.updateAndGet(current -> current.with(List.of(session)));
         return Handlers.offload("save-logouts", this::save)
                 .thenCompose(_ -> replicate(session, Optional.of(audit)));
     }
 
-    /** Exchanges logouts between this node's file and the cluster log. Blocks. */
+    /** Exchanges logouts between this node's file and the cluster log. This method blocks. */
     void sync() {
         var replicated = replicatedRevocations();
         revoked.updateAndGet(current -> current.with(replicated.sessions()));
@@ -132,7 +136,10 @@ public final class TokenSessions {
         }
     }
 
-    /** A damaged file must not keep the node, and with it the VMs, from starting. */
+    /**
+     * Reads the saved logouts. Errors are only logged, because a damaged file must not prevent the
+     * node and its VMs from starting.
+     */
     private static RevokedSessions load(Path file) {
         try {
             return RevokedSessions.NONE.with(

@@ -10,11 +10,17 @@ import dev.belay.os.PeriodicTask;
 import java.util.List;
 import java.util.Optional;
 
-/** Wires up {@code vm adopt} and {@code vm release}, and keeps libvirt's definitions up to date. */
+/**
+ * Wires up {@code vm adopt}, which puts a libvirt VM under Belay's control, and {@code vm release},
+ * which hands it back. A periodic task keeps libvirt's VM definitions up to date.
+ */
 public final class AdoptionFeature {
     private AdoptionFeature() {}
 
-    /** On a witness, {@code staging} is empty. */
+    /**
+     * Creates the feature. {@code staging} is empty on a witness node, which only votes and runs no
+     * VMs.
+     */
     public static Feature of(NodeContext node, Optional<ImportStagingArea> staging) {
         return new Feature(
                 api -> resources(api, staging),
@@ -31,7 +37,8 @@ public final class AdoptionFeature {
                 "libvirt",
                 "update libvirt's definitions",
                 () -> {
-                    // A node that lags would take an adopted VM for a released one.
+                    // A node with a stale view would conclude that a newly adopted VM has been
+                    // released.
                     if (node.isCaughtUp().getAsBoolean() && node.reader().isCurrent()) {
                         sync.run();
                     }

@@ -29,13 +29,15 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /**
- * The routes for adopted VMs. Each works on the libvirt of the server that receives the request.
+ * Serves the routes for adopted VMs. An adopted VM is defined and launched by libvirt, but Belay
+ * decides where it runs. Each route acts on the libvirt daemon of the server that receives the
+ * request.
  */
 record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) implements Resource {
     private static final int MIN_CLUSTER_VERSION = 3;
     private static final int MAX_NAME_LENGTH = 255;
 
-    /** A libvirt that hangs must not collect threads. */
+    /** Limits concurrent jobs, so that blocked threads cannot pile up if libvirt hangs. */
     private static final Semaphore JOB_PERMITS = new Semaphore(8);
 
     @Override

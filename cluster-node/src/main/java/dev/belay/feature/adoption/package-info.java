@@ -1,4 +1,4 @@
-/** Adopts libvirt's VMs, and gives them back. */
+/** Puts libvirt VMs under Belay's control, and releases them again. */
 @NullMarked
 package dev.belay.feature.adoption;
 

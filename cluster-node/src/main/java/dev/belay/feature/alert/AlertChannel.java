@@ -4,21 +4,31 @@ import dev.belay.decision.alert.Alert;
 import dev.belay.model.ServerName;
 import java.util.Optional;
 
-/** A destination for alerts that remembers whether it works. */
+/**
+ * A way to deliver alerts, such as mail or a webhook. A channel tracks whether its last delivery
+ * succeeded.
+ */
 interface AlertChannel {
-    /** Sends what is due. Called each second, on a thread of its own. */
+    /**
+     * Sends all messages that are due. This method is called every second, on a dedicated thread.
+     */
     void sendDue();
 
-    /** Tries the channel once, now. */
+    /** Makes one immediate delivery attempt. */
     DeliveryResult test(Alert alert);
 
-    /** Returns the last attempt, if it failed. */
+    /** Returns the result of the last attempt if that attempt failed. */
     Optional<DeliveryResult> lastFailure();
 
-    /** Returns the ID under which a failure on this node is listed. */
+    /**
+     * Returns the ID of the problem that is reported while this channel is failing on the given
+     * node.
+     */
     String problemId(ServerName node);
 
-    /** Whether its first attempt is still to come, so nobody knows if it works. */
+    /**
+     * Returns whether the channel's health is unknown because its first attempt is still pending.
+     */
     default boolean isUntried() {
         return false;
     }

@@ -20,12 +20,15 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** Wires up a node's alerts, and the report about itself that it shares with the other nodes. */
+/**
+ * Sets up alert delivery on a node, and the exchange of {@link NodeReport}s with the other nodes.
+ */
 public final class AlertFeature {
     private AlertFeature() {}
 
     /**
-     * @param allowsRemoteLogin whether people can log in from other machines
+     * Creates the feature.
+     * @param allowsRemoteLogin whether users can log in from other machines
      */
     public static Feature of(
             NodeContext node, Endpoint endpoint, BooleanSupplier allowsRemoteLogin) {
@@ -52,8 +55,8 @@ public final class AlertFeature {
                         transports,
                         settings.stringValue("alerts.heartbeat-url"),
                         settings.dataDir());
-        // Read once: the node serves this certificate until it restarts, whatever becomes of the
-        // file.
+        // Read the certificate only once, because the node keeps serving the same certificate until
+        // a restart, even if the file changes.
         var certificateFile = settings.stringValue("http.certificate");
         var validity =
                 certificateFile.isEmpty()
@@ -97,7 +100,9 @@ public final class AlertFeature {
     }
 
     /**
-     * @param sendTestAlert sends a test alert by all channels, and blocks until they have answered
+     * Returns the route for testing alerts.
+     * @param sendTestAlert sends a test alert through all channels, and blocks until each has a
+     * result
      */
     public static List<Resource> resources(Supplier<List<DeliveryResult>> sendTestAlert) {
         return List.of(routes ->
@@ -109,7 +114,10 @@ public final class AlertFeature {
                         }));
     }
 
-    /** Tells this cluster from others, whose nodes have other addresses. */
+    /**
+     * Returns a string that distinguishes this cluster from other clusters: the name and address of
+     * the alphabetically first node.
+     */
     private static String clusterIdentity(NodeSettings settings) {
         return settings.nodeDirectory().nodes().stream()
                 .map(node -> node.name() + " " + node.address())

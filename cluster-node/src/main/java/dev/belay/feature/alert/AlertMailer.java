@@ -38,14 +38,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings alerts to a mail server. Each address gets the message by a connection of its own, so one
- * that is refused keeps nothing from the others.
+ * Sends alerts by SMTP. Each recipient gets a separate connection, so that a rejected address does
+ * not affect the other recipients.
  */
 final class AlertMailer {
     private static final Logger LOG = LoggerFactory.getLogger(AlertMailer.class);
     private static final int MAX_CAUSES = 5;
 
-    /** Some servers look into a message before they say that they have it. */
+    /** The timeout is long because some mail servers scan a message before they accept it. */
     private static final Duration DEFAULT_TIMEOUT = Duration.ofMinutes(5);
 
     private final MailAccount account;
@@ -55,17 +55,15 @@ final class AlertMailer {
     private final Duration timeout;
 
     /**
-     * @param heloName how this machine names itself to the server
-     * @param clusterIdentity tells it from others, which may write to the same people
+     * Creates a mailer with the default trust store and timeout.
+     * @param heloName this machine's name in the SMTP greeting
+     * @param clusterIdentity distinguishes this cluster from other clusters that send mail to the
+     * same recipients
      */
     AlertMailer(MailAccount account, String heloName, Supplier<String> clusterIdentity) {
         this(account, heloName, clusterIdentity, ClientTls::systemDefault, DEFAULT_TIMEOUT);
     }
 
-    /**
-     * @param sslContext whose certificates are good
-     * @param timeout how long the server may take for a message
-     */
     AlertMailer(
             MailAccount account,
             String heloName,
@@ -83,12 +81,12 @@ final class AlertMailer {
         return account.to();
     }
 
-    /** Waits until the server has taken the message, but not for longer than the limit. */
+    /** Sends an alert, and blocks until the server accepts it or the timeout expires. */
     DeliveryResult send(Alert alert, String recipient) throws InterruptedException {
         return send(alert, recipient, timeout);
     }
 
-    /** The same, while somebody waits for the outcome. */
+    /** Sends an alert with a shorter timeout, because a user is waiting for the result. */
     DeliveryResult sendTest(Alert alert, String recipient) throws InterruptedException {
         return send(
                 alert,
@@ -98,7 +96,8 @@ final class AlertMailer {
 
     private DeliveryResult send(Alert alert, String recipient, Duration timeout) throws InterruptedException {
         var result = new CompletableFuture<String>();
-        // A name that nobody finds would hold up a virtual thread's carrier, and so the journal.
+        // Use a platform thread. On a virtual thread, a slow DNS lookup would block a carrier
+        // thread and could stall Raft, which also uses virtual threads.
         var lookup = new FutureTask<>(() -> InetAddress.getByName(account.server()));
         Thread.ofPlatform().daemon().name("alert-mail-server").start(lookup);
         try {
@@ -106,8 +105,8 @@ final class AlertMailer {
         } catch (ExecutionException | TimeoutException _) {
             return failed(recipient, "cannot resolve mail server %s".formatted(account.server()));
         }
-        // An interrupt closes the connection for which a virtual thread waits, however often the
-        // server says a little more.
+        // Interrupting a virtual thread closes its socket, which enforces the timeout even if the
+        // server keeps trickling data.
         var senderThread =
                 Thread.ofVirtual()
                         .name("alert-mail-to")
@@ -133,7 +132,10 @@ final class AlertMailer {
         return DeliveryResult.failed("mail", "%s: %s".formatted(recipient, AlertText.toSingleLine(reason)));
     }
 
-    /** What the server says last is often the cause of the cause. */
+    /**
+     * Joins the messages of the cause chain, because the server's response is often in a nested
+     * cause.
+     */
     private static String describeCauses(@Nullable Throwable failure) {
         var reasons = new ArrayList<String>();
         for (var cause = failure;
@@ -161,12 +163,12 @@ final class AlertMailer {
                     account.user().isEmpty() ? null : account.user(),
                     account.user().isEmpty() ? null : readPassword());
             transport.sendMessage(createMessage(session, alert), new Address[] {new InternetAddress(recipient)});
-            // It has the message now, whatever becomes of the farewell.
+            // The server has accepted the message, even if closing the connection fails.
             result.complete(transport.getLastServerResponse());
         }
     }
 
-    /** Read each time, so that a new one needs no restart. */
+    /** Reads the password file on every use, so that changing the password needs no restart. */
     private String readPassword() throws IOException {
         try {
             var file = account.passwordFile();
@@ -182,13 +184,15 @@ final class AlertMailer {
     }
 
     private Properties properties(Duration timeout) {
-        // Whoever waits for the answer gives up first, and says so.
+        // The socket timeouts exceed the overall timeout, so that send() times out first and
+        // reports the error.
         var socketTimeoutMillis = String.valueOf(timeout.plusMinutes(1).toMillis());
         var properties = new Properties();
         properties.setProperty("mail.smtp.connectiontimeout", socketTimeoutMillis);
         properties.setProperty("mail.smtp.timeout", socketTimeoutMillis);
         properties.setProperty("mail.smtp.quitwait", "false");
-        // Otherwise the DNS is asked for it, which may be what has failed.
+        // Without this setting, the library looks up the local host name, which is unreliable while
+        // DNS is down.
         properties.setProperty("mail.smtp.localhost", heloName);
         if (account.tls() == Tls.OFF) {
             return properties;
@@ -211,7 +215,7 @@ final class AlertMailer {
         message.setRecipients(RecipientType.TO, String.join(",", account.to()));
         message.setSubject(AlertText.title(alert), StandardCharsets.UTF_8.name());
         message.setSentDate(Date.from(Instant.now()));
-        // Who is on holiday does not answer.
+        // Suppresses out-of-office replies.
         message.setHeader("Auto-Submitted", "auto-generated");
         if (alert.transition() != Alert.Transition.OPENED) {
             message.setHeader("In-Reply-To", messageId(alert, "begun"));
@@ -228,13 +232,17 @@ final class AlertMailer {
     private static String messageIdSuffix(Alert alert) {
         return switch (alert.transition()) {
             case OPENED -> "begun";
-            // A relapse may have the same text, and must not be hidden as a duplicate.
+            // A problem can worsen twice with the same text. The random suffix keeps mail clients
+            // from hiding the second alert as a duplicate.
             case WORSENED -> "worse-" + UUID.randomUUID();
             case RESOLVED, CLOSED -> "over";
         };
     }
 
-    /** The same for the same message, whoever sends it: mail programs then show it once. */
+    /**
+     * Returns a message ID that does not depend on the sending node, so that mail clients hide
+     * duplicates.
+     */
     private String messageId(Alert alert, String suffix) {
         var alertKey =
                 String.join("\n", clusterIdentity.get(), alert.concern().id(), alert.startedAt().toString());
@@ -245,7 +253,7 @@ final class AlertMailer {
                         account.from().substring(account.from().indexOf('@') + 1));
     }
 
-    /** A message whose id is not made up by the library. */
+    /** A message that keeps the given ID. By default, the mail library would generate a new ID. */
     private static final class FixedIdMessage extends MimeMessage {
         private final String id;
 

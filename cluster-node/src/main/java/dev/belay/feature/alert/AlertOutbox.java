@@ -19,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Holds the messages for one destination, and retries until they are delivered. It keeps at most
- * two per problem.
+ * Queues the alerts for one destination, and retries until they are delivered. At most two alerts
+ * are kept per problem.
  */
 final class AlertOutbox implements AlertChannel {
     private static final Logger LOG = LoggerFactory.getLogger(AlertOutbox.class);
@@ -39,8 +39,9 @@ final class AlertOutbox implements AlertChannel {
     private long retryAtNanos;
 
     /**
-     * @param probeAlert is sent after a failure when nothing else waits, to find out when the channel
-     *     works again
+     * Creates an empty outbox.
+     * @param probeAlert supplies an alert that tests whether a failing channel works again; used
+     * only if no other alert is due
      */
     AlertOutbox(AlertTransports.Destination destination, Supplier<Alert> probeAlert, LongSupplier nanoClock) {
         this.destination = destination;
@@ -48,7 +49,10 @@ final class AlertOutbox implements AlertChannel {
         this.nanoClock = nanoClock;
     }
 
-    /** Queues a message. News of a problem replace older ones; its end follows them. */
+    /**
+     * Queues an alert. An alert about an open problem replaces the queued alerts that report that
+     * problem as open. A resolution is queued behind them.
+     */
     synchronized void add(Alert alert) {
         var queuedAlerts = pendingByProblemId.computeIfAbsent(alert.concern().id(), _ -> new ArrayList<>());
         queuedAlerts.removeIf(queued ->
@@ -59,11 +63,13 @@ final class AlertOutbox implements AlertChannel {
     }
 
     /**
-     * Stops messages that are no longer true. The end of a problem that is back is held, as it may
-     * be back only briefly. A problem whose end another node has reported is dropped.
-     *
-     * @param openIds IDs of the problems that are not over
-     * @param isSuperseded whether a problem is over although its ID is open
+     * Suppresses queued alerts that are out of date. If a problem has recurred, its resolution is
+     * withheld but kept, because the recurrence may be brief. If a problem has ended and no
+     * resolution is queued here, its alert is dropped, because another node has reported the
+     * resolution.
+     * @param openIds the IDs of unresolved problems
+     * @param isSuperseded tests whether a problem has ended even though its ID is still in {@code
+     * openIds}
      */
     synchronized void suppressOutdated(Set<String> openIds, Predicate<Concern> isSuperseded) {
         withheldResolutions =
@@ -88,7 +94,7 @@ final class AlertOutbox implements AlertChannel {
                 .filter(alert -> !withheldResolutions.contains(alert));
     }
 
-    /** Returns the IDs of problems with undelivered messages. */
+    /** Returns the IDs of the problems that have undelivered alerts. */
     synchronized Set<String> pendingIds() {
         return dueAlerts().map(alert -> alert.concern().id()).collect(Collectors.toSet());
     }
@@ -127,7 +133,7 @@ final class AlertOutbox implements AlertChannel {
             backoffSteps = Math.min(backoffSteps + 1, MAX_BACKOFF_STEPS);
             retryAtNanos = nanoClock.getAsLong() + BACKOFF_STEP.toNanos() * backoffSteps;
         }
-        // To the back, so that one message that is refused does not block the others.
+        // Requeue at the back, so that a rejected alert does not block the rest of the queue.
         if (!queuedAlerts.isEmpty()) {
             pendingByProblemId.putLast(id, queuedAlerts);
         }
@@ -150,7 +156,7 @@ final class AlertOutbox implements AlertChannel {
         return "alerts/%s/%s".formatted(node, destination.name());
     }
 
-    /** Counts the channel as failing until a message gets through. */
+    /** Marks the channel as failing until a delivery succeeds. */
     synchronized void markFailing() {
         lastFailure =
                 Optional.of(

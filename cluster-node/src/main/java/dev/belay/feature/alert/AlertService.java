@@ -33,11 +33,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks each second what concerns people, and tells them if this node is the one that speaks: the
- * journal's leader. Where there is none, it is the first by name of those that hear each other.
+ * Evaluates the cluster's concerns (problems) every second, and sends alerts if this node is the
+ * designated sender. The sender is the Raft leader or, without a leader, the alphabetically first
+ * of the nodes that can reach each other.
  */
 final class AlertService {
-    /** A node that has found no majority for so long tells what it sees. */
+    /**
+     * How long after startup the node waits to catch up with the cluster log. After that, it
+     * evaluates its local view even if the view is stale.
+     */
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofMinutes(1);
 
     private static final Duration HEARTBEAT_INTERVAL = Duration.ofMinutes(1);
@@ -52,11 +56,12 @@ final class AlertService {
     private final List<AlertChannel> channels = new ArrayList<>();
     private final List<PeriodicTask> tasks = new ArrayList<>();
     private final TimeMark startedAt = TimeMark.now();
-    private boolean isReady; // Of the thread only.
+    private boolean isReady; // Accessed only by the evaluation thread.
     private volatile AlertTracker tracker;
 
     /**
-     * @param heartbeatUrl a URL; may be empty
+     * Creates the service.
+     * @param heartbeatUrl empty to send no heartbeats
      */
     AlertService(
             ClusterReader reader,
@@ -126,7 +131,8 @@ final class AlertService {
 
     private void evaluate() {
         if (!isReady) {
-            // Until it has read the journal, all that it finds would look new or resolved.
+            // Until this node has read the cluster log, problems would wrongly appear new or
+            // resolved.
             isReady = reader.isCurrent() || startedAt.isOlderThan(CATCH_UP_TIMEOUT);
             return;
         }
@@ -217,7 +223,7 @@ final class AlertService {
                         .anyMatch(NodeReport::hasUndeliveredAlerts));
     }
 
-    /** Tries all channels at the same time, and waits for the results. */
+    /** Sends a test alert through all channels in parallel, and waits for the results. */
     List<DeliveryResult> test() {
         var alert = testAlert("This test was requested on %s. No action is needed.".formatted(self));
         var attempts =

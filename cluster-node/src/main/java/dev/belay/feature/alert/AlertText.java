@@ -8,9 +8,14 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** An alert as others get it. What people wrote in it has no line ends, and obeys nobody. */
+/**
+ * Formats alerts for delivery. Control characters in titles and bodies are masked, so that
+ * user-supplied text cannot inject line breaks or escape sequences.
+ */
 final class AlertText {
-    /** A command gets the text in a variable, for which systems have a limit. */
+    /**
+     * Keeps the body short enough for the environment variable that passes it to the alert command.
+     */
     private static final int MAX_VM_NAMES = 100;
 
     private static final int MAX_LINE_LENGTH = 500;
@@ -18,8 +23,9 @@ final class AlertText {
     private AlertText() {}
 
     /**
-     * The concern as the API shows it, with {@code over} and a {@code text} for chat programs. The
-     * same message has the same {@code begun}, and so has the one that it is over.
+     * Returns the alert as JSON. The {@code concern} field holds the problem in its API format, and
+     * the {@code text} field is for chat services. An alert, its duplicates and its resolution
+     * share the same {@code begun} timestamp.
      */
     static String json(Alert alert) {
         var fields = Json.MAPPER.createObjectNode();
@@ -35,13 +41,12 @@ final class AlertText {
         return PlainText.maskControlCharacters(alert.title());
     }
 
-    /** What others say, a mail server for example, in one line. */
+    /** Sanitizes and truncates external text, such as a mail server's response. */
     static String toSingleLine(String text) {
         var sanitized = PlainText.maskControlCharacters(text.strip().replaceAll("\\s+", " "));
         return sanitized.length() <= MAX_LINE_LENGTH ? sanitized : sanitized.substring(0, MAX_LINE_LENGTH) + "…";
     }
 
-    /** For a mail's body. */
     static String body(Alert alert) {
         var concern = alert.concern();
         return alert.hasEnded()

@@ -12,11 +12,10 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
- * How messages leave this node. A program or another server that hangs holds up nothing but its own
- * messages.
- *
- * @param command a line for the shell that is run with each message; empty: none
- * @param mailer empty: nobody gets any
+ * The configured ways of delivering alerts from this node. A hung command or receiver delays only
+ * its own alerts.
+ * @param command a shell command to run for each alert; empty if not configured
+ * @param mailer empty if mail is not configured
  */
 record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> mailer) {
 
@@ -26,14 +25,14 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
     private static final Duration OUTPUT_DRAIN_TIMEOUT = Duration.ofSeconds(5);
 
     interface Sender {
-        /** Waits, but not for ever. */
+        /** Sends an alert, and blocks until the delivery ends or times out. */
         DeliveryResult send(Alert alert) throws IOException, InterruptedException;
     }
 
     /**
-     * One destination; each mail address is its own.
-     *
-     * @param testSender the same with a time limit for somebody who waits
+     * A receiver of alerts. Each mail recipient is a separate destination.
+     * @param testSender sends test alerts; may time out sooner, because a user is waiting for the
+     * result
      */
     record Destination(String name, Sender sender, Sender testSender) {
         Destination(String name, Sender sender) {
@@ -74,9 +73,6 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
         return destinations;
     }
 
-    /**
-     * @param error empty: there is none
-     */
     private static DeliveryResult toResult(String channel, String error) {
         return error.isEmpty() ? DeliveryResult.sent(channel) : DeliveryResult.failed(channel, error);
     }
@@ -92,7 +88,10 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
         }
     }
 
-    /** What people named VMs and servers is in variables and the input, never in the command. */
+    /**
+     * Runs the command and returns an error message, or an empty string on success. To prevent
+     * shell injection, the alert is passed only through environment variables and standard input.
+     */
     private String runCommand(Alert alert) throws IOException, InterruptedException {
         var variables =
                 Map.of(

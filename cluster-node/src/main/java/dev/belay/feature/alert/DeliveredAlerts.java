@@ -19,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Remembers across restarts which open problems were delivered. Losing the file only repeats
- * alerts.
+ * Persists the delivered alerts whose problems are still open, so that the node does not resend
+ * them after a restart. If the file is lost, the only consequence is duplicate alerts.
  */
 final class DeliveredAlerts {
     private static final Logger LOG = LoggerFactory.getLogger(DeliveredAlerts.class);
@@ -33,7 +33,10 @@ final class DeliveredAlerts {
 
     private final Path file;
 
-    /** Its own thread writes, because a hanging disk must not hold back the alert about it. */
+    /**
+     * Performs the writes on a separate thread, because a hung disk must not block the alert about
+     * that disk.
+     */
     private final Executor writer =
             new ThreadPoolExecutor(
                     0,

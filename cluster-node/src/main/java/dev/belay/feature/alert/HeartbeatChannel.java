@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Calls a URL each minute while this node leads the journal, so that an outside service notices
- * when no node can send alerts.
+ * Calls a URL periodically while this node is the Raft leader. When the calls stop, an external
+ * monitoring service can conclude that no node is able to send alerts.
  */
 final class HeartbeatChannel implements AlertChannel {
     private static final Logger LOG = LoggerFactory.getLogger(HeartbeatChannel.class);
@@ -26,12 +26,14 @@ final class HeartbeatChannel implements AlertChannel {
 
     private volatile boolean hasAttempted;
 
-    // Only the channel's thread uses these.
+    // The next two fields are accessed only by the thread that calls sendDue().
     private TimeMark lastCallAt = TimeMark.now();
     private Optional<WebhookClient.Payload> lastPayload = Optional.empty();
 
     /**
-     * @param payload is sent at once when it changes
+     * Creates the channel.
+     * @param payload supplies the request; a changed request is sent without waiting for the
+     * interval
      */
     HeartbeatChannel(
             String name,
@@ -47,8 +49,9 @@ final class HeartbeatChannel implements AlertChannel {
     @Override
     public void sendDue() {
         if (!isLeader.getAsBoolean()) {
-            // Retrying from here could hide that the leader is silent. A failure stays until the
-            // next leader has tried.
+            // A follower must not retry, because its calls would hide that the leader sends no
+            // heartbeats. A former leader keeps reporting its last failure until the new leader has
+            // had time to call the URL.
             if (lastPayload.isEmpty() || lastCallAt.isOlderThan(interval.multipliedBy(2))) {
                 lastFailure = Optional.empty();
             }

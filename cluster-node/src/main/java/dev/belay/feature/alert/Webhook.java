@@ -18,21 +18,26 @@ import java.util.stream.Stream;
 
 /**
  * Formats alerts for the service behind a webhook URL.
- *
- * @param url empty: there is none
- * @param format as {@code belay.alerts.webhook-format}
+ * @param url empty if no webhook is configured
+ * @param format the value of {@code belay.alerts.webhook-format}
  */
 record Webhook(String url, String format) {
     static final Webhook NONE = new Webhook("", "auto");
 
     private static final ObjectMapper JSON = Mappers.PLAIN;
 
-    /** In bytes of UTF-8; Discord has the lowest limit, 2000 characters. */
+    /**
+     * Just below Discord's limit of 2000 characters, which is the lowest among the supported
+     * services.
+     */
     private static final int MAX_TEXT_BYTES = 1900;
 
     private static final int MAX_TITLE_BYTES = 240;
 
-    /** The first whose pattern matches the URL's host and path is chosen. */
+    /**
+     * The supported services. Auto-detection chooses the first service whose pattern matches the
+     * URL's host and path.
+     */
     private enum Receiver {
         SLACK("hooks\\.slack(-gov)?\\.com/services/.*|(\\w+\\.)?discord(app)?\\.com/.*/slack"),
         DISCORD("(\\w+\\.)?discord(app)?\\.com/.*"),
@@ -63,12 +68,15 @@ record Webhook(String url, String format) {
                 : Receiver.valueOf(format.toUpperCase(Locale.ROOT).replace('-', '_'));
     }
 
-    /** Whether the receiver wants the overall {@link #statusPayload} regularly, instead of messages. */
+    /**
+     * Returns whether the receiver expects a periodic {@link #statusPayload} instead of individual
+     * alerts.
+     */
     boolean isMonitor() {
         return !url.isEmpty() && receiver() == Receiver.UPTIME_KUMA;
     }
 
-    /** Returns a push for Uptime Kuma, which is down while any alert is open. */
+    /** Returns a push request for Uptime Kuma, with the status "down" while any alert is open. */
     Payload statusPayload(List<Alert> openAlerts) {
         var text =
                 openAlerts.isEmpty()
@@ -83,8 +91,8 @@ record Webhook(String url, String format) {
     }
 
     /**
-     * Returns one message. Guests and users wrote parts of it, so it must not mention anybody or
-     * disguise a link.
+     * Returns the request for one alert. Parts of the text come from VMs and users, so this method
+     * disables chat mentions and link markup.
      */
     Payload alertPayload(Alert alert) throws IOException {
         var title = AlertText.title(alert);
@@ -119,7 +127,8 @@ record Webhook(String url, String format) {
     }
 
     private ObjectNode teamsCard(Alert alert, String text) throws IOException {
-        // Custom flows live at the same URLs, and may read the fields that 0.2.0 sent.
+        // A URL that looks like Teams may belong to a custom Power Automate flow. Such a flow may
+        // depend on the generic JSON fields, which Belay 0.2.0 sent.
         var message =
                 format.equals("auto")
                         ? (ObjectNode) JSON.readTree(AlertText.json(alert))

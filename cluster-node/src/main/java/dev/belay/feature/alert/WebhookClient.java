@@ -23,14 +23,17 @@ import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
 
 /**
- * Calls a webhook or heartbeat URL as curl would: HTTP/1.1, the machine's CAs, and the login from
- * the URL.
+ * Calls a webhook or heartbeat URL. Like curl, this client trusts the operating system's CAs and
+ * takes credentials from the URL.
  */
 final class WebhookClient {
 
     private static final int MAX_RESPONSE_BYTES = 2000;
 
-    /** Shorter parts of a URL are no secrets, and may be ordinary words of the answer. */
+    /**
+     * URL segments below this length are not redacted from error messages, because they may be
+     * ordinary words.
+     */
     private static final int MIN_SECRET_LENGTH = 10;
 
     private static final Pattern USER_INFO = Pattern.compile("^(https?://)([^/?#]*)@");
@@ -38,8 +41,7 @@ final class WebhookClient {
     private WebhookClient() {}
 
     /**
-     * What to send.
-     *
+     * An HTTP request to send.
      * @param body empty for a GET
      */
     record Payload(String url, Map<String, String> headers, String body) {
@@ -48,9 +50,12 @@ final class WebhookClient {
         }
     }
 
-    /** Returns why the call failed, without the URL's secrets; an empty text if it succeeded. */
+    /**
+     * Sends the request. Returns an empty string on success. Otherwise returns an error message in
+     * which secrets from the URL are redacted.
+     */
     static String send(Payload payload) throws InterruptedException {
-        // A platform thread, because a DNS lookup would block a virtual thread's carrier.
+        // Use a platform thread, because a DNS lookup would block a virtual thread's carrier.
         var call = new FutureTask<>(() -> exchange(payload));
         Thread.ofPlatform().daemon().name("web-call").start(call);
         try {
@@ -84,7 +89,8 @@ final class WebhookClient {
         if (!payload.body().isEmpty()) {
             request.POST(BodyPublishers.ofString(payload.body()));
         }
-        // A redirected POST would arrive as a GET, without the alert.
+        // Follow redirects only for a GET. A redirected POST would turn into a GET and lose its
+        // body.
         var client =
                 HttpClient.newBuilder()
                         .version(HttpClient.Version.HTTP_1_1)
@@ -130,7 +136,10 @@ final class WebhookClient {
         };
     }
 
-    /** Viewers can read the result in the status, and error pages often repeat the URL. */
+    /**
+     * Removes the URL's secrets from a message. Error pages often repeat the URL, and read-only
+     * users can see the message in the cluster status.
+     */
     private static String redact(String text, String url) {
         var result = text;
         for (var part : url.replaceFirst("^https?://[^/?#]*", "").split("[/?&=]", -1)) {

@@ -21,11 +21,14 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Lists a VM's backups and snapshots: what the servers find, and what the cluster log expects. */
+/**
+ * Lists a VM's backups and snapshots. The list merges two sources: the files on the servers, and
+ * the snapshot records in the cluster log.
+ */
 public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
     static final int MIN_CLUSTER_VERSION = 3;
 
-    /** The question has to fit into one message. */
+    /** Limits the VM IDs in a listing query, so that the query fits into one cluster message. */
     private static final int MAX_VM_IDS = 1000;
 
     /** Whether a backup or snapshot can be read. */
@@ -33,18 +36,18 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
         SAVED,
         SAVING,
         FAILED,
-        /** The server that stored it does not respond. */
+        /** The server that stored the snapshot is not responding. */
         UNAVAILABLE,
-        /** The server that stored it does not find it, or has left the cluster. */
+        /** The server that stored the snapshot cannot find it, or has left the cluster. */
         MISSING
     }
 
     /**
-     * What the API shows of a backup or snapshot.
-     *
+     * A backup or snapshot as the API shows it.
      * @param name a snapshot's name, or a backup's directory name
-     * @param servers those that can read it
-     * @param missingDisks the VM's disks that it does not contain
+     * @param servers the servers that can read the backup
+     * @param missingDisks the VM's disks that are not in the backup; reverting to the backup would
+     * detach them
      */
     public record BackupView(
             String name,
@@ -65,13 +68,13 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
         }
     }
 
-    /** Lists them, newest first. */
+    /** Lists the VM's backups and snapshots, newest first. */
     List<BackupView> list(BackupOwner owner) {
         return merge(owner, queryServers(owner));
     }
 
     Map<ServerName, ServerQueryHandler.BackupsListed> queryServers(BackupOwner owner) {
-        // Servers up to 0.3.0 accept a single ID.
+        // Servers that run Belay 0.3.0 or older accept only one ID.
         var ids =
                 owner.vmIds().reversed().stream()
                         .limit(reader.version() < SnapshotRecord.MIN_CLUSTER_VERSION ? 1 : MAX_VM_IDS)
@@ -105,7 +108,10 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
         return views;
     }
 
-    /** A snapshot may be complete although its node could not record that. */
+    /**
+     * Returns whether the record refers to the backup. A record without a directory matches by name
+     * alone, because a node may have failed to record the snapshot's completion.
+     */
     private static boolean refersTo(SnapshotRecord record, ListedBackup backup) {
         return backup.snapshot().equals(Optional.of(record.name()))
                 && (record.directory().isEmpty() || record.directory().endsWith("/" + backup.name()));
@@ -163,7 +169,10 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
                 owner.disksNotIn(backup.name()));
     }
 
-    /** Finds one by its name or path. Fails with a problem unless exactly one matches. */
+    /**
+     * Finds a backup or snapshot by its name or path. Throws an API conflict error unless there is
+     * exactly one match.
+     */
     BackupView find(BackupOwner owner, String name) {
         return select(owner.vm(), list(owner), name);
     }

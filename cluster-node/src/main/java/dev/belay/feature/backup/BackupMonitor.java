@@ -19,14 +19,14 @@ import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.SinkQueueWithCancel;
 import org.apache.pekko.stream.javadsl.Source;
 
-/** Listens to one backup until its end, as the command does for a person. Blocks. */
+/** Reads the progress stream of one unattended backup, and blocks until the backup ends. */
 final class BackupMonitor {
-    /** A target that hangs would hold up the backups of all other VMs. */
+    /** Without this timeout, a hung backup directory would block the backups of all other VMs. */
     static final Duration STALL_TIMEOUT = Duration.ofHours(1);
 
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
-    /** The journal keeps a remark for ever. */
+    /** The result message is truncated because the cluster log stores it forever. */
     private static final int MAX_MESSAGE_LENGTH = 400;
 
     private final ActorSystem<?> system;
@@ -39,7 +39,8 @@ final class BackupMonitor {
     private Instant lastProgressAt;
 
     /**
-     * @param shouldContinue is asked each second; once it says no, the backup is broken off
+     * Creates a monitor.
+     * @param shouldContinue is polled every second; the backup is aborted once it returns false
      */
     BackupMonitor(ActorSystem<?> system, Clock clock, Instant startedAt, BooleanSupplier shouldContinue) {
         this.system = system;
@@ -50,9 +51,10 @@ final class BackupMonitor {
     }
 
     /**
-     * Tells what came of the backup; empty: it was not wanted any more.
-     *
-     * @param startReply fails by itself if nobody answers
+     * Waits for the backup's result. Returns empty if the backup was aborted because {@code
+     * shouldContinue} returned false.
+     * @param startReply the reply to the start request; must time out by itself, because this
+     * method waits for it indefinitely
      */
     Optional<BackupAttempt> awaitResult(CompletionStage<Reply<Source<ProgressLine, ?>>> startReply)
             throws InterruptedException {
@@ -100,7 +102,7 @@ final class BackupMonitor {
         return Optional.empty();
     }
 
-    /** Returns empty while the backup continues. */
+    /** Processes a progress line. Returns the result if the backup has ended, or else empty. */
     private Optional<BackupAttempt> onProgress(ProgressLine line) {
         if (line.error().isPresent()) {
             return failure(line.error().get());
@@ -109,7 +111,8 @@ final class BackupMonitor {
         if (!line.removedBackups().isEmpty()) {
             notes.add("removed " + String.join(", ", line.removedBackups()));
         }
-        // A server that reports bytes detects a stall itself. One percent may take hours.
+        // Any line with a byte count is treated as progress, because one percent may take hours.
+        // Servers that send byte counts detect stalls themselves.
         if (line.percent() > lastPercent || line.bytes().isPresent() || line.waitingFor().isPresent()) {
             lastPercent = line.percent();
             lastProgressAt = clock.instant();

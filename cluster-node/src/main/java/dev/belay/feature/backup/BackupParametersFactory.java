@@ -16,7 +16,10 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Names a backup, and writes down how to make the VM again. */
+/**
+ * Builds the parameters of a backup, including its directory name and the specification from which
+ * the VM can be restored.
+ */
 final class BackupParametersFactory {
     private static final DateTimeFormatter TIMESTAMP_FORMAT =
             DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss").withZone(ZoneOffset.UTC);
@@ -24,10 +27,9 @@ final class BackupParametersFactory {
     private BackupParametersFactory() {}
 
     /**
-     * Returns the order for a backup that begins now.
-     *
-     * @param targetDirectory the user's folder, in which the backup is a new one
-     * @param keep as {@link BackupParameters#keep}
+     * Returns the parameters for a backup that starts now.
+     * @param targetDirectory the parent of the new backup's directory
+     * @param keep see {@link BackupParameters#keep}
      */
     static BackupParameters create(ClusterReader reader, VmSpec spec, String targetDirectory, int keep, Instant now) {
         var directory = "%s/%s-%s".formatted(targetDirectory.replaceAll("/+$", ""), spec.name(), TIMESTAMP_FORMAT.format(now));
@@ -35,8 +37,8 @@ final class BackupParametersFactory {
     }
 
     /**
-     * Returns the directories with files that a VM needs, such as a restored one that has not
-     * started yet.
+     * Returns the directories whose files a VM still needs. For example, a restored VM needs its
+     * backup until its first start.
      */
     static Set<String> directoriesInUse(ClusterReader reader) {
         return reader.vms().stream()
@@ -49,9 +51,13 @@ final class BackupParametersFactory {
                 .collect(Collectors.toSet());
     }
 
-    /** As people write it, with the images of the backup. */
+    /**
+     * Returns the specification in the user-facing format. Each mirrored disk in the result refers
+     * to its image in the backup.
+     */
     private static String restoreSpecJson(VmSpec spec, String directory) {
-        // A restored or cloned VM runs on Belay's own QEMU.
+        // Belay launches a restored or cloned VM itself, even if the original VM was adopted from
+        // libvirt.
         var fields =
                 SpecFields.of(
                         spec.adopted().isEmpty()

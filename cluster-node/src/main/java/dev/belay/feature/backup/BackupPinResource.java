@@ -10,7 +10,10 @@ import dev.belay.http.RouteTable;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /backup-pins}: lets a client protect a backup while it verifies and restores it. */
+/**
+ * Serves {@code /backup-pins}. A pin protects a backup from removal while a client verifies and
+ * restores that backup.
+ */
 record BackupPinResource(BackupPins pins) implements Resource {
     @Override
     public void register(RouteTable routes) {
@@ -38,7 +41,10 @@ record BackupPinResource(BackupPins pins) implements Resource {
         return HttpResponse.create().withStatus(204);
     }
 
-    /** The prefix keeps clients from releasing the locks of nodes. */
+    /**
+     * Authorizes the caller, validates the name, and returns the pin's ID. The ID has a prefix so
+     * that clients cannot release the pins and locks that nodes hold.
+     */
     private static String authorizedPinId(String name, HttpRequest request) {
         BackupResource.requireAccessToAllVms(Caller.of(request));
         if (!name.matches("[A-Za-z0-9-]{1,60}")) {

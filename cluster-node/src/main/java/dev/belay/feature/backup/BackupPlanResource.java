@@ -32,12 +32,15 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /backups} and {@code /vms/{name}/backup/plan}: the backups that Belay makes by itself. */
+/**
+ * Serves {@code /backups} and {@code /vms/{name}/backup/plan}, which manage backup plans. A plan
+ * holds a VM's daily backup schedule and its latest results.
+ */
 public record BackupPlanResource(ApiContext api, BackupOwners owners) implements Resource {
     private static final int MAX_DIRECTORY_LENGTH = 200;
     private static final String DEFAULT_TIME = "03:00";
 
-    /** What the API shows of a plan. */
+    /** A backup plan as the API shows it. */
     public record BackupPlanView(
             VmName vm,
             @WireName("to") String directory,
@@ -96,7 +99,8 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
     }
 
     /**
-     * The plan of a deleted VM can be ended, too. A name without plan or VM may be a typing error.
+     * Removes a plan, even if its VM was deleted. A name that matches neither a plan nor a VM is
+     * rejected as a likely typo.
      */
     private HttpResponse removePlan(String name, HttpRequest request) {
         var caller = authorize(request);

@@ -17,7 +17,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 
-/** Corrects the cluster's records of snapshots and schedules in the background. Blocks. */
+/**
+ * Periodically corrects the cluster's records of snapshots and backup schedules. The records belong
+ * to a {@link BackupOwner}, which stands for an existing or deleted VM.
+ */
 final class BackupReconciler {
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(3);
     private static final Duration RESCAN_INTERVAL = Duration.ofMinutes(5);
@@ -27,7 +30,7 @@ final class BackupReconciler {
     private final SnapshotRecorder recorder;
     private final BackupCatalog catalog;
 
-    /** The owners for which all servers have listed their snapshots. */
+    /** The owners whose snapshots have been listed by every server and recorded. */
     private final Set<String> scannedOwnerIds = new HashSet<>();
 
     private TimeMark nextScanAt = TimeMark.now();
@@ -75,7 +78,10 @@ final class BackupReconciler {
         }
     }
 
-    /** Records the snapshots that 0.3.0 took, for which the log has only the directory. */
+    /**
+     * Creates the missing records for snapshots taken by Belay 0.3.0. That version stored only a
+     * snapshot's directory in the cluster log.
+     */
     private void recordLegacySnapshots(BackupOwner owner) {
         var replies = catalog.queryServers(owner);
         boolean isComplete =
@@ -101,7 +107,10 @@ final class BackupReconciler {
         }
     }
 
-    /** Reads the owner again, because the snapshot may have been removed during the scan. */
+    /**
+     * Returns whether the snapshot still needs a record. The owner is looked up again, because the
+     * snapshot may have been removed during the scan.
+     */
     private boolean isUnrecorded(BackupCatalog.BackupView backup) {
         var owner = owners.findById(backup.vmId()).orElseThrow();
         return owner.backups().keySet().stream()
@@ -114,7 +123,8 @@ final class BackupReconciler {
         try {
             return Instant.parse(backup.created());
         } catch (DateTimeException _) {
-            // Anybody with access to the share can edit a manifest.
+            // The timestamp comes from the backup's manifest file, which may have been edited by
+            // hand.
             return Instant.EPOCH;
         }
     }

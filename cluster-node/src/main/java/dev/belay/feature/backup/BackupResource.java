@@ -23,7 +23,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
 
-/** {@code /vms/{name}/backup}: begins a backup, and tells how far it is. */
+/** Serves {@code /vms/{name}/backup}, which starts a backup and streams its progress. */
 final class BackupResource implements Resource {
     static final int MAX_KEEP = 10_000;
 
@@ -71,7 +71,10 @@ final class BackupResource implements Resource {
         return tasks.trackAndRespond(request, "Back up " + vm, Optional.of(vm), progress);
     }
 
-    /** Returns when the backup's point in time is fixed. */
+    /**
+     * Starts a backup and returns its progress stream. This method blocks until the backup has
+     * captured a point-in-time view of the disks.
+     */
     Source<ProgressLine, ?> start(VmName vm, String targetDirectory, int keepCount, BackupOptions options) {
         var state = vmFinder.apply(vm);
         var startReply =

@@ -18,11 +18,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes the backups that are due, one at a time, while this node leads the journal. When it leads
- * no more it breaks its backup off, because the next leader begins that anew.
+ * Runs daily backups when they are due, one at a time, while this node is the Raft leader. A node
+ * that loses leadership aborts its backup, because the next leader starts that backup again.
  */
 final class BackupScheduler {
-    /** The cluster version from which on nodes know plans of backups. */
+    /** The first cluster version that supports backup plans. */
     static final int MIN_CLUSTER_VERSION = 2;
 
     private static final Logger LOG = LoggerFactory.getLogger(BackupScheduler.class);
@@ -35,8 +35,9 @@ final class BackupScheduler {
     private final Clock clock;
 
     /**
-     * What came of the last backup, until this node has read that in the journal. Before that the
-     * backup looks due, and each repeat would push an older one out. Only the thread uses this.
+     * The last backup's result, kept until this node has read it back from the cluster log. Until
+     * then the backup still appears due, and repeating it would prune an older backup. Only the
+     * polling thread accesses this field.
      */
     private Optional<RecordAttempt> unconfirmedResult = Optional.empty();
 
@@ -79,7 +80,10 @@ final class BackupScheduler {
                 .findFirst();
     }
 
-    /** Empty: nothing is to be told, and the backup stays due. */
+    /**
+     * Runs a backup and returns the result to record. Returns empty if the backup was skipped or
+     * aborted, in which case it stays due.
+     */
     private Optional<RecordAttempt> runBackup(BackupPlan plan) throws InterruptedException {
         var vm = findVmWithCompleteDisks(plan.vm());
         if (vm.isEmpty()) {

@@ -11,7 +11,8 @@ import org.apache.pekko.stream.javadsl.Source;
 /** Starts backups. */
 public interface BackupService {
     /**
-     * Backs up the VM's mirrored disks. The stream reports progress; closing it cancels the backup.
+     * Starts a backup of the VM's mirrored disks, and returns a progress stream. Closing the stream
+     * cancels the backup.
      */
     CompletionStage<Reply<Source<ProgressLine, ?>>> start(
             Present vm, BackupParameters parameters, BackupOptions options);

@@ -39,7 +39,10 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Starts a backup on the first server that can make it, and records the result in the journal. */
+/**
+ * Starts a backup on the first server that can create it, and records the result in the cluster
+ * log.
+ */
 record BackupStarter(
         ClusterReader reader,
         EntityRequests entities,
@@ -49,7 +52,7 @@ record BackupStarter(
         implements BackupService {
     private static final Logger LOG = LoggerFactory.getLogger(BackupStarter.class);
 
-    /** The cluster version that brought {@link BackupJob}. */
+    /** The first cluster version that supports {@link BackupJob}. */
     private static final int JOBS_MIN_CLUSTER_VERSION = 3;
 
     @Override
@@ -99,7 +102,10 @@ record BackupStarter(
                 : replyWithVssWarning;
     }
 
-    /** Tries the copies in turn. If all refuse, lists the servers for each reason. */
+    /**
+     * Tries the jobs in order until a server accepts its job. If all servers refuse, the reply
+     * lists their reasons.
+     */
     private Reply<Source<ProgressLine, ?>> startOnFirstAvailable(List<BackupJob> jobs) {
         var serversByRefusal = new LinkedHashMap<String, String>();
         for (var job : jobs) {
@@ -150,7 +156,8 @@ record BackupStarter(
     private static ServerNode.Message startMessage(
             BackupJob job, ActorRef<ServerQueryHandler.ChannelOpened> replyTo) {
         if (job.history().isEmpty() && job.disks() instanceof BackupJob.InUse(var runRight)) {
-            // A 0.2.0 server would prune by name, so it is told to keep all.
+            // A server that runs Belay 0.2.0 would choose the backups to prune by their names
+            // alone, so disable pruning.
             return new ServerQueryHandler.StartLegacyBackup(
                     runRight,
                     new BackupParameters(job.parameters().directory(), job.parameters().specification(), 0, Set.of()),
@@ -159,7 +166,7 @@ record BackupStarter(
         return new ServerQueryHandler.StartBackup(job, replyTo);
     }
 
-    /** Holds the last line back until the journal has the backup. */
+    /** Records the completed backup in the cluster log before emitting the last progress line. */
     private Source<ProgressLine, ?> recordOnCompletion(VmName vm, Source<ProgressLine, ?> progress) {
         return progress.mapAsync(1, line -> recordIfDone(vm, line)).mapConcat(lines -> lines);
     }

@@ -13,7 +13,11 @@ import java.util.HashSet;
 import java.util.Optional;
 import java.util.UUID;
 
-/** Locks a backup in the cluster log, and then determines which backups are still needed. */
+/**
+ * Prevents the removal of a backup that is still needed by a VM, or that is pinned (reserved) by a
+ * running restore. The guard first locks the backup in the cluster log, so that it cannot gain new
+ * pins. Only then does the guard check which backups are in use (safety.md 33).
+ */
 record ClusterRemovalGuard(ClusterReader reader, EntityRequests entities) implements RemovalGuard {
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(10);
 
@@ -26,7 +30,9 @@ record ClusterRemovalGuard(ClusterReader reader, EntityRequests entities) implem
         var lockId = UUID.randomUUID().toString();
         try {
             var locks = request(new BackupLocks.LockBackup(lockId, directory, true));
-            // Once this node has read the lock, it has read every VM whose pin ended before it.
+            // Wait until the lock appears in this node's view of the cluster log. If a restore
+            // released its pin before the lock was taken, the view then also contains the restored
+            // VM.
             if (locks.isEmpty()
                     || !Await.until(
                             CATCH_UP_TIMEOUT, () -> reader.state(Singletons.BACKUP_LOCKS).contains(lockId))) {

@@ -17,23 +17,26 @@ import org.apache.pekko.stream.javadsl.Sink;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * Freezes a guest's file systems while a backup takes its moment, so that nothing in them has to be
- * mended when it is restored. The guest may run on another server than the one that saves its
- * disks. If they cannot be frozen, the backup goes on without that, and says so.
- *
- * @param guestConnector opens one of a guest's doors
+ * Freezes a guest's file systems while a backup captures a point-in-time view of the disks, so that
+ * the file systems need no repair after a restore. The guest and the backup may run on different
+ * servers. If freezing fails, the backup continues with a warning.
+ * @param guestConnector opens a stream to one of a guest's endpoints
  */
 record FileSystemFreeze(
         BiFunction<VmState.Present, GuestEndpoint, CompletionStage<Reply<GuestStreams>>> guestConnector,
         ActorSystem<?> system) {
-    /** A client's request times out after 30 s, so it cannot wait as long as a schedule. */
+    /**
+     * The longest that a manual backup waits for the freeze. It is short because the client's
+     * request times out after 30 s.
+     */
     static final Duration MANUAL_BACKUP_TIMEOUT = Duration.ofSeconds(15);
 
     static final String VSS_WARNING =
             "by default, the Windows guest agent reports each freeze as a full backup, which breaks the guest's own differential backups, such as those of SQL Server. To prevent that, set the registry value VssOption to 5 (see docs/windows.md)";
 
     /**
-     * @param startBackup returns when its moment is taken
+     * Starts the backup while the file systems are frozen.
+     * @param startBackup must block until the backup has captured its view of the disks
      */
     Reply<Source<ProgressLine, ?>> withFrozenFileSystems(
             VmState.Present vm, boolean isScheduled, Supplier<Reply<Source<ProgressLine, ?>>> startBackup) {
@@ -57,7 +60,10 @@ record FileSystemFreeze(
         };
     }
 
-    /** The guest's server thaws them as soon as nobody listens any more, and after some seconds. */
+    /**
+     * Keeps the stream open until the backup has started. The guest's server thaws the file systems
+     * when the stream closes, or after a few seconds at the latest.
+     */
     private Reply<Source<ProgressLine, ?>> startThenThaw(
             GuestStreams freezeStream, Supplier<Reply<Source<ProgressLine, ?>>> startBackup) {
         var killSwitchAndCompletion =
@@ -81,7 +87,7 @@ record FileSystemFreeze(
                         + reason);
     }
 
-    /** Puts a warning before the backup's other lines. */
+    /** Prepends a warning to the progress stream. */
     static Reply<Source<ProgressLine, ?>> withWarning(
             Reply<Source<ProgressLine, ?>> startReply, String warning) {
         return startReply.map(progress -> Source.single(ProgressLine.ofWarning(warning)).concat(progress));

@@ -34,7 +34,7 @@ import org.apache.pekko.stream.javadsl.Source;
 /** Reverts, clones and restores VMs from their snapshots and backups. */
 record RestoreResource(ApiContext api, SnapshotResource snapshotResource, BackupHistory history)
         implements Resource {
-    /** What is done with a backup once a server has verified it. */
+    /** The action to run on a backup once a server has verified it. */
     private interface RestoreAction {
         Source<ProgressLine, ?> run(ObjectNode specification, long restoredBytes);
     }
@@ -96,7 +96,11 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
                         : snapshotAndApply(owner, cloneName, action));
     }
 
-    /** Until the cluster version has pins, a running backup could prune the source. */
+    /**
+     * Wraps the action so that it fails while the VM is being backed up, because the new backup
+     * could prune the backup that the action reads. Newer cluster versions pin that backup instead,
+     * so they need no wrapper.
+     */
     private RestoreAction guardAgainstPruning(VmName vm, HttpRequest request, RestoreAction action) {
         return api.reader().version() >= BackupLocks.MIN_CLUSTER_VERSION
                 ? action

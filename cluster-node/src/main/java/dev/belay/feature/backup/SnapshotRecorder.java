@@ -27,7 +27,10 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Source;
 
-/** Records in the cluster log how the snapshots that this node takes begin and end. Thread-safe. */
+/**
+ * Records in the cluster log when a snapshot starts and how it ends. Each node records the
+ * snapshots that were requested through it. This class is thread-safe.
+ */
 public final class SnapshotRecorder {
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(5);
 
@@ -36,7 +39,10 @@ public final class SnapshotRecorder {
     private final BackupOwners owners;
     private final ServerName self;
 
-    /** The latest state of each attempt of this process, until the cluster log has its outcome. */
+    /**
+     * The latest state of each snapshot attempt that this process started, by ID. An entry is
+     * removed once the cluster log contains its outcome.
+     */
     private final Map<String, SnapshotRecord> attempts = new ConcurrentHashMap<>();
 
     public SnapshotRecorder(
@@ -90,7 +96,10 @@ public final class SnapshotRecorder {
                 : CompletableFuture.allOf();
     }
 
-    /** Records the first outcome of an attempt, and ignores later ones. Does not block. */
+    /**
+     * Records an attempt's outcome, unless the attempt already has an outcome. This method does not
+     * block.
+     */
     private CompletionStage<?> recordOutcome(VmName vm, SnapshotRecord outcome) {
         var current = attempts.get(outcome.id());
         return current != null && current.pending() && attempts.replace(outcome.id(), current, outcome)
@@ -98,7 +107,10 @@ public final class SnapshotRecorder {
                 : CompletableFuture.allOf();
     }
 
-    /** Returns whether the record took effect, once this node has read it back. */
+    /**
+     * Writes the record to the cluster log, and waits until it is visible on this node. Returns
+     * false on timeout.
+     */
     boolean record(VmName vm, SnapshotRecord record) {
         var isStored =
                 commit(
@@ -132,7 +144,7 @@ public final class SnapshotRecorder {
         try {
             Handlers.await(entities.request(Singletons.BACKUPS, input, audit));
         } catch (RuntimeException _) {
-            // The outcome is unknown, so only the cluster log can tell.
+            // The request may have been committed despite the error. The check below finds out.
         }
         return Handlers.pollUntil(CATCH_UP_TIMEOUT, isVisible);
     }
@@ -141,9 +153,13 @@ public final class SnapshotRecorder {
         return owners.findById(vmId).stream().flatMap(owner -> owner.snapshots().stream());
     }
 
-    /** Ends the pending snapshots that no node is following any more. Blocks. */
+    /**
+     * Records an outcome for snapshots that are no longer running but are still pending in the
+     * cluster log. This method blocks.
+     */
     void finalizeAbandoned(boolean isLeader) {
-        // Read first: an attempt leaves this map only after it has stopped being pending.
+        // Copy the map first. An attempt that completes during the loop is removed from the map,
+        // and would appear abandoned without the copy.
         var earlierAttempts = Map.copyOf(attempts);
         owners.pendingSnapshots()
                 .forEach((pending, vm) -> {

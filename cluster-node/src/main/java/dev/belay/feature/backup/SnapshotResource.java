@@ -32,7 +32,10 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
 
-/** Takes snapshots, which are named backups, and lists and removes both. */
+/**
+ * Serves the routes for taking, listing and removing snapshots, which are named backups. The list
+ * and remove routes also cover ordinary backups.
+ */
 record SnapshotResource(
         ApiContext api,
         BackupResource backupResource,
@@ -46,7 +49,7 @@ record SnapshotResource(
 
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(3);
 
-    /** A deleted VM that has left backups or snapshots. */
+    /** A deleted VM whose backups or snapshots still exist. */
     record DeletedVm(VmName vm, String vmId, @WireName("deleted") Instant deletedAt, List<String> directories) {}
 
     @Override
@@ -57,7 +60,10 @@ record SnapshotResource(
         routes.on("listDeletedVms", this::listDeleted);
     }
 
-    /** Finds the VM with this name, or the possibly deleted one that {@code vmId} selects. */
+    /**
+     * Finds the VM whose backups are requested. By default this is the existing VM with the given
+     * name. The {@code vmId} parameter can select a deleted VM instead.
+     */
     BackupOwner findOwner(VmName vm, QueryParameters query) {
         var id = query.text("vmId");
         if (id.isEmpty()) {
@@ -74,7 +80,7 @@ record SnapshotResource(
                                 "List deleted VMs: GET /api/v1/backups/deleted"));
     }
 
-    /** This node may not yet have read of a VM that was just created. */
+    /** Blocks until the VM appears in this node's view, which may lag behind a recent creation. */
     private BackupOwner awaitOwner(VmName vm) {
         if (!Handlers.pollUntil(
                 CATCH_UP_TIMEOUT,
@@ -86,7 +92,8 @@ record SnapshotResource(
 
     private HttpResponse list(String name, HttpRequest request) {
         var query = QueryParameters.of(request, "vmId", "all");
-        // Scripts may wait for a snapshot to appear, so unusable ones are listed only on request.
+        // Scripts may wait for a snapshot to appear, so unusable snapshots are listed only on
+        // request.
         boolean includeUnusable = query.flag("all", false);
         var views = catalog.list(findOwner(VmResource.parseName(name), query));
         return api.respondWith(

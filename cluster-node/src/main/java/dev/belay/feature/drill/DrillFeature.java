@@ -10,7 +10,7 @@ import java.time.Clock;
 import java.util.List;
 import java.util.Set;
 
-/** Wires up manual and monthly drills. */
+/** Wires up manual and monthly drills, which test failover by temporarily isolating a server. */
 public final class DrillFeature {
     private DrillFeature() {}
 

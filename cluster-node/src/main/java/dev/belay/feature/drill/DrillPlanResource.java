@@ -24,14 +24,16 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /drills}: those that Belay begins by itself, and how the last ones went. */
+/**
+ * Serves {@code /drills}, which manages the schedule of monthly failover drills and shows the
+ * latest results.
+ */
 public record DrillPlanResource(ApiContext api) implements Resource {
     private static final String PATH = "/api/v1/drills";
 
     /**
-     * What the API shows.
-     *
-     * @param timeOfDay the time of day; null: there are none
+     * The drill schedule and results as the API shows them. The optional fields are empty if no
+     * drills are scheduled.
      */
     public record DrillPlanView(
             @WireName("at") Optional<String> timeOfDay,
@@ -39,7 +41,8 @@ public record DrillPlanResource(ApiContext api) implements Resource {
             @WireName("switchOff") Optional<Boolean> allowPowerOff,
             @WireName("last") List<PastDrill> lastDrills) {
         /**
-         * @param caller who may ask for some VMs only, and then is not told what names others
+         * Creates the view. A drill's result text may mention any VM, so it is shown only to
+         * callers that can access all VMs.
          */
         static DrillPlanView of(DrillPlan plan, Caller caller) {
             return new DrillPlanView(
@@ -58,7 +61,7 @@ public record DrillPlanResource(ApiContext api) implements Resource {
         }
     }
 
-    /** The last drill of a server. */
+    /** The most recent drill on a server. */
     public record PastDrill(
             ServerName server, Instant at, @WireName("course") DrillPlan.Verdict verdict, String result) {}
 

@@ -11,7 +11,10 @@ import dev.belay.http.RouteTable;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /servers/{name}/drill}: starts a drill, and shows the last one. */
+/**
+ * Serves {@code /servers/{name}/drill}, which starts a failover drill on a server or shows the
+ * server's last drill.
+ */
 record DrillResource(ApiContext api, DrillService drills) implements Resource {
     private static final String POWER_OFF_PARAMETER = "switchOff";
 

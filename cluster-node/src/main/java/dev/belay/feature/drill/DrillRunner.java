@@ -25,19 +25,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Begins drills, and watches what becomes of them. If this node dies meanwhile, only the comparison
- * is lost: the cut ends by itself, and the journal has the failovers.
+ * Starts and monitors drills, which test failover by temporarily isolating a server. If this node
+ * fails during a drill, only the comparison with the predicted outcome is lost: the isolation ends
+ * automatically, and the cluster log records the failovers.
  */
 public final class DrillRunner implements DrillService {
     private static final Logger LOG = LoggerFactory.getLogger(DrillRunner.class);
 
-    /** The cluster's first version whose servers can be cut off. */
+    /** The first cluster version whose servers can isolate themselves. */
     static final int MIN_CLUSTER_VERSION = 2;
 
-    /** A node that was cut off often ends, and needs so long at most to join anew. */
+    /**
+     * The time allowed for a node to rejoin after its isolation ends. This includes a restart,
+     * because the process of an isolated node often exits.
+     */
     private static final Duration REJOIN_TIMEOUT = Duration.ofMinutes(3);
 
-    /** Asks that part of a server which cuts it off. */
+    /** Sends messages to a server's {@link DrillActor}. */
     public interface DrillActorGateway {
         CompletionStage<Consent> ask(
                 ServerName server, Function<ActorRef<Consent>, DrillActor.Message> messageFactory);
@@ -78,7 +82,6 @@ public final class DrillRunner implements DrillService {
         return Optional.ofNullable(lastDrills.get(server)).map(TrackedDrill::drill);
     }
 
-    /** The drills that this node has watched to their end. */
     List<Drill> finishedDrills() {
         return lastDrills.values().stream()
                 .map(TrackedDrill::drill)
@@ -89,13 +92,17 @@ public final class DrillRunner implements DrillService {
     @Override
     public CompletionStage<Reply<Drill>> beginDrill(ServerName server, boolean allowPowerOff) {
 return Handlers.start(() -> {
-// Something may have happened while they were asked.
+// Check the preconditions twice, because the cluster may change while the servers are being asked
+// for consent.
 var refusal = refusalReason(server, allowPowerOff).or(() -> askServersForConsent(server)).or(() -> refusalReason(server, allowPowerOff));
 return refusal.isPresent() ? Reply.conflict(refusal.get()) : new Reply.Done<>(isolate(server));
 });
 }
 
-    /** Why this server cannot be cut off now, as far as this node knows; empty: it can. */
+    /**
+     * Checks the drill's preconditions against this node's view of the cluster. Returns empty if
+     * they are met.
+     */
     Optional<String> refusalReason(ServerName server, boolean allowPowerOff) {
         return DrillPreconditions.refusalReason(
                 server,
@@ -107,8 +114,10 @@ return refusal.isPresent() ? Reply.conflict(refusal.get()) : new Reply.Done<>(is
     }
 
     /**
-     * Has the server get ready, and then asks all others, in this order (see {@link DrillActor}).
-     * One that never joined has no drill, and one that is lost has forbidden this one.
+     * Prepares the target server, and then checks that no other server is in a drill. The order of
+     * these steps matters (see {@link DrillActor}). Unreachable servers are skipped: a server that
+     * never joined cannot be in a drill, and a failed server already violates the preconditions.
+     * @return the reason for the first refusal, or empty if all servers consent
      */
     private Optional<String> askServersForConsent(ServerName server) {
         var firstRefusal = askForConsent(server, DrillActor.Prepare::new);

@@ -28,8 +28,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks each second whether a server's monthly drill is due and this node is the one to begin it.
- * And tells the journal what came of all drills that this node has watched.
+ * Starts monthly drills, which test failover by temporarily isolating a server. {@link
+ * DrillSchedule} decides when a drill is due and which node starts it. This class also writes the
+ * results of this node's drills to the cluster log.
  */
 final class DrillScheduler {
     private static final Logger LOG = LoggerFactory.getLogger(DrillScheduler.class);
@@ -42,7 +43,10 @@ final class DrillScheduler {
     private final DrillRunner runner;
     private final Clock clock;
 
-    /** Of the thread only: when the newest drill began of which the journal knows the end. */
+    /**
+     * For each server, the start time of the most recently recorded drill. Only the polling thread
+     * accesses this map.
+     */
     private final Map<ServerName, Instant> lastRecordedStart = new HashMap<>();
 
     DrillScheduler(
@@ -88,7 +92,7 @@ final class DrillScheduler {
                         .filter(ObservedNode::isServer)
                         .map(ObservedNode::name)
                         .toList();
-        // From here on no other node begins it, also if this one dies.
+        // Once this is committed, no other node starts the drill, even if this node fails.
         if (!tryCommit(new DrillPlanInput.BeginDrill(server, servers))) {
             return;
         }
@@ -103,7 +107,8 @@ final class DrillScheduler {
         return tryCommit(
                 new DrillPlanInput.RecordDrillResult(
                         drill.server(),
-                        // A server that stays away is told of anyway.
+                        // OTHERWISE means that the outcome differed from the forecast. Only the VMs
+                        // count here, because a server's failure to rejoin is reported separately.
                         drill.vmsMatchedForecast() ? Verdict.AS_FORECAST : Verdict.OTHERWISE,
                         drill.summary()));
     }
@@ -114,7 +119,7 @@ final class DrillScheduler {
                 .isPresent();
     }
 
-    /** Empty: there was none in time. */
+    /** Returns the reply, or empty on failure or timeout. */
     private static <T> Optional<T> awaitReply(CompletionStage<T> reply) throws InterruptedException {
         try {
             return Optional.of(

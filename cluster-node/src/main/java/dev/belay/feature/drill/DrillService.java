@@ -6,15 +6,19 @@ import dev.belay.model.ServerName;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
-/** The drills that this node starts and monitors. */
+/** Starts and monitors drills, which test failover by temporarily isolating a server. */
 public interface DrillService {
     /**
-     * Cuts a server off from all other nodes for a while, if no VM would stay down.
-     *
-     * @param allowPowerOff whether its fence agent may switch it off for real
+     * Isolates a server from all other nodes for a limited time. The request is refused if the
+     * isolation would leave a VM down.
+     * @param allowPowerOff whether the cluster may power off the isolated server through its fence
+     * agent
      */
     CompletionStage<Reply<Drill>> beginDrill(ServerName server, boolean allowPowerOff);
 
-    /** Returns the server's last drill that this node process has started. */
+    /**
+     * Returns the most recent drill on the server. Only drills started by this process are
+     * considered.
+     */
     Optional<Drill> lastDrill(ServerName server);
 }

@@ -12,11 +12,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The last drill of a server that the node has begun: for each VM the forecast, and what came of
- * it.
- *
- * @param stage empty: there was none
- * @param matchedForecast empty until it is over
+ * A failover drill as the API shows it. A drill temporarily isolates a server, and compares each
+ * VM's forecast with the measured outcome.
+ * @param stage empty if this node has started no drill on the server
+ * @param matchedForecast empty until the drill has finished
+ * @param secondsLeft present only while the server is isolated (stage {@code CUT})
  */
 public record DrillView(
         ServerName server,

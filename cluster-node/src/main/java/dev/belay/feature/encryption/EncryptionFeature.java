@@ -14,7 +14,8 @@ public final class EncryptionFeature {
     private EncryptionFeature() {}
 
     public static Feature of(NodeContext node, Tunnel tunnel) {
-        // A node that is still reading the cluster log would raise a false alarm.
+        // Until this node has caught up with the cluster log, it could wrongly report that traffic
+        // is unencrypted.
         node.statusSources()
                 .addConcernSource(() ->
                         node.reader().isCurrent()

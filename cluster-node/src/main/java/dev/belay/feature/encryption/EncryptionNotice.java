@@ -5,7 +5,10 @@ import dev.belay.decision.status.Concern;
 import java.util.List;
 import java.util.Optional;
 
-/** Says what an unencrypted cluster exposes. It raises no alert: an isolated network is valid. */
+/**
+ * Adds a notice about unencrypted cluster traffic to the cluster status. The notice raises no
+ * alert, because plaintext on an isolated network is a valid setup.
+ */
 final class EncryptionNotice {
     private EncryptionNotice() {}
 

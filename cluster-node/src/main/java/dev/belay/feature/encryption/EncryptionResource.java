@@ -21,22 +21,23 @@ import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /cluster/encryption}: whether nodes speak encrypted to each other, and by which keys. */
+/**
+ * Serves {@code /cluster/encryption}, which controls the encryption of traffic between nodes and
+ * rotates their keys.
+ */
 record EncryptionResource(ApiContext api) implements Resource {
     private static final String PATH = "/api/v1/cluster/encryption";
     private static final String LOST_KEY_PARAMETER = "lostKey";
 
     /**
-     * What the API shows.
-     *
-     * @param plaintextClosed whether nobody is heard who speaks readably
+     * The encryption state as the API shows it.
+     * @param plaintextClosed whether unencrypted traffic is rejected
      */
     record EncryptionView(@WireName("wanted") boolean enabled, @WireName("closed") boolean plaintextClosed, List<NodeEncryptionView> nodes) {}
 
     /**
-     * A node's part in it.
-     *
-     * @param key null while it has told none
+     * One node's encryption state.
+     * @param key the node's public key; empty until the node publishes it
      */
     record NodeEncryptionView(
             ServerName name,
@@ -82,7 +83,10 @@ record EncryptionResource(ApiContext api) implements Resource {
                         .orElseGet(() -> new EncryptionInput.SetEnabled(false)));
     }
 
-    /** Who is off would not know the new key, and not hear the node by it. */
+    /**
+     * Rotates a node's key. All nodes must be reachable, because a node that misses the new key
+     * could no longer communicate with the key's owner.
+     */
     private HttpResponse renewKey(String name, HttpRequest request) {
         QueryParameters.of(request);
         var node = requireNode(name);
@@ -112,7 +116,10 @@ record EncryptionResource(ApiContext api) implements Resource {
                                 "List nodes: belay server list, or GET /api/v1/servers."));
     }
 
-    /** A node that runs would not hear what others say to it readably. */
+    /**
+     * Returns the command that discards a node's lost key. The request is refused if the node is
+     * reachable: the other nodes would switch to plaintext, and the node would drop their traffic.
+     */
     private EncryptionInput forgetKeyCommand(String name) {
         var node = requireNode(name);
         if (node.reachable()) {

@@ -26,17 +26,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sees each second what the journal says of encryption, lets this node's tunnel follow, and tells
- * the others how far it is.
+ * Periodically configures this node's WireGuard tunnel to match the cluster's encryption state.
+ * Also publishes this node's public key and setup progress in the cluster log.
  */
 final class EncryptionSync {
     private static final Logger LOG = LoggerFactory.getLogger(EncryptionSync.class);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
-    /** The cluster's version from which on its nodes understand this. */
+    /** The first cluster version that supports encryption. */
     static final int MIN_CLUSTER_VERSION = 2;
 
-    /** Before this cluster version, a container may roll back to an image without WireGuard. */
+    /**
+     * The setting {@code tunnel.encrypt} takes effect only from this cluster version on. Before
+     * that, a containerized node could be rolled back to an image that lacks WireGuard.
+     */
     private static final int CONTAINER_MIN_CLUSTER_VERSION = 4;
 
     private final EntityRequests entities;
@@ -45,7 +48,7 @@ final class EncryptionSync {
     private final RaftJournal journal;
     private final Tunnel tunnel;
     private final boolean isEnabledInSettings;
-    private final RemovedPeers removedPeers = new RemovedPeers(); // Of the looks' thread only.
+    private final RemovedPeers removedPeers = new RemovedPeers(); // Accessed only by the polling thread.
 
     EncryptionSync(NodeContext node, Tunnel tunnel) {
         this.entities = node.entities();
@@ -64,7 +67,7 @@ final class EncryptionSync {
             return;
         }
         if (state.version() == 0) {
-            // Nobody pays for what nobody has asked for.
+            // Encryption has never been requested, so do not set up a tunnel yet.
             if (tunnel.isFoundingEncryptedCluster() || (isEnabledInSettings && journal.version() >= CONTAINER_MIN_CLUSTER_VERSION)) {
                 submit(new EncryptionInput.EnableByDefault());
             }
@@ -88,7 +91,11 @@ final class EncryptionSync {
         }
     }
 
-    /** A node that was removed may still lead the journal, and has to reach who joined since. */
+    /**
+     * Returns the current members. If this node has been removed, it takes them from the cluster
+     * log instead of the node directory. It may still be the Raft leader, and must then reach nodes
+     * that joined after its removal.
+     */
     private List<ServerName> memberNames(ServerName self) {
         var members = model.state(Singletons.MEMBERS);
         return members.isFounded() && members.node(self).isEmpty()

@@ -6,23 +6,26 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * Tells how long nodes that were removed are still heard by the tunnel: Raft needs their votes
- * until it does without them, and then they have to hear that they are out.
+ * Decides how long removed nodes remain peers of the encrypted tunnel. Raft needs their votes until
+ * the configuration change is complete. After that, they get a grace period in which to detect
+ * their removal.
  */
 final class RemovedPeers {
-    /** A node that is out asks each second, and then takes its leave within some more. */
+    /**
+     * The length of the grace period. A removed node checks its membership every second, and then
+     * needs a few more seconds to leave.
+     */
     private static final int GRACE_POLLS = 20;
 
     private Set<ServerName> previouslyRemoved = Set.of();
     private int elapsedPolls;
 
     /**
-     * Looks once, as somebody has to do each second.
-     *
-     * @param removed the nodes that are heard, and no longer in the list
-     * @param voters finds the names of all whose votes count, by the word of a majority; empty:
-     *     nobody says so. It is asked only if somebody was removed
-     * @return who is still to be heard
+     * Advances the grace period. The caller must invoke this method once per second.
+     * @param removed the tunnel peers that are no longer members
+     * @param voters returns the current Raft voters, or empty if no quorum confirms them; called
+     * only if {@code removed} is not empty
+     * @return the removed nodes to keep as peers
      */
     Set<ServerName> poll(Set<ServerName> removed, Supplier<Optional<Set<String>>> voters) {
         boolean noLongerVoting =

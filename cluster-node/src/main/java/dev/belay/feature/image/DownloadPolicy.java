@@ -10,15 +10,15 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Decides where a node may download from. Services on the nodes and their links often trust a
- * client because of its address, and a user's URL must not borrow that trust.
- *
- * @param nodeAddresses addresses of this machine and the other nodes. All ports are refused, because
- *     replication uses ephemeral ones
+ * Prevents server-side request forgery by restricting the addresses from which a node may download.
+ * Services on the nodes and on link-local addresses often trust a client because of its address,
+ * and a user-supplied URL must not exploit that trust.
+ * @param nodeAddresses the addresses of this machine and the other nodes. All their ports are
+ * forbidden, because replication uses ephemeral ports.
  * @param apiEndpoints the nodes' advertised API endpoints, which may be on a proxy
  */
 record DownloadPolicy(List<InetAddress> nodeAddresses, List<InetSocketAddress> apiEndpoints) {
-    /** The IPv4-mapped, IPv4-compatible and NAT64 prefixes, which an IPv4 address follows. */
+    /** The IPv6 prefixes that embed an IPv4 address: IPv4-mapped, IPv4-compatible and NAT64. */
     private static final Set<String> IPV4_PREFIXES =
             Set.of(
                     "00000000000000000000ffff",
@@ -32,7 +32,8 @@ record DownloadPolicy(List<InetAddress> nodeAddresses, List<InetSocketAddress> a
                     .toList();
 
     /**
-     * Returns the kind of a refused target, such as "a loopback address"; empty if it is allowed.
+     * Describes the target if it is forbidden, for example as "a loopback address". Returns empty
+     * if the target is allowed.
      */
     Optional<String> forbiddenAddressKind(InetSocketAddress target) {
         var address = unwrapIpv4(target.getAddress());

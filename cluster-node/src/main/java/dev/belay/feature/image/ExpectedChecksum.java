@@ -7,7 +7,7 @@ import java.io.IOException;
 import java.util.Locale;
 import java.util.Optional;
 
-/** The SHA-256 that an image's source file must have, if the user gave one. */
+/** The optional, user-supplied SHA-256 checksum of an image's source file. */
 record ExpectedChecksum(Optional<String> sha256) {
     static ExpectedChecksum of(QueryParameters query) {
         var text = query.text("sha256");

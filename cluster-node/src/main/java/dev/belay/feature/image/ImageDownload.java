@@ -13,7 +13,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** Opens a user's URL, and applies the {@link DownloadPolicy} to it and each redirect. Blocks. */
+/**
+ * Opens a user-supplied URL. The URL and each redirect target are checked against the {@link
+ * DownloadPolicy}.
+ */
 record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> nodes) {
     private static final int MAX_REDIRECTS = 5;
     private static final int MAX_PORT = 65_535;
@@ -38,9 +41,9 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
     }
 
     /**
-     * Returns a successful response, which the caller must close.
-     *
-     * @param allowLocal exempts the address and port of this URL, but no other redirect target
+     * Returns a successful response, which the caller must close. This method blocks.
+     * @param allowLocal exempts the address and port of {@code url} from the policy; redirects to
+     * any other address or port are still checked
      */
     PinnedHttpClient.Response open(URI url, boolean allowLocal)
             throws IOException, InterruptedException {
@@ -119,7 +122,8 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
         try {
             return List.of(resolver.resolve(host));
         } catch (UnknownHostException _) {
-            // The name of a stopped container does not resolve, which must not block downloads.
+            // The host name does not resolve if the node is a stopped container. Downloads must
+            // still work in that case.
             return List.of();
         }
     }

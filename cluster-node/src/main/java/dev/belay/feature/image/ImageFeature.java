@@ -8,9 +8,9 @@ import dev.belay.os.PeriodicTask;
 import java.util.List;
 import java.util.Optional;
 
-/** Wires up cluster images. */
+/** Wires up cluster images: disk images and ISOs that are copied to every server. */
 public final class ImageFeature {
-    /** The first cluster version that has images. */
+    /** The first cluster version that supports images. */
     static final int MIN_CLUSTER_VERSION = 2;
 
     private ImageFeature() {}

@@ -42,7 +42,10 @@ record ImageImport(NodeContext node) implements ImageResource.Importer {
         });
     }
 
-    /** Returns why the cluster refused the image. Blocks. */
+    /**
+     * Records the image in the cluster log, and returns the reason if the cluster refuses it. This
+     * method blocks.
+     */
     private Optional<String> recordImage(ClusterImage image, RequestAudited audit) {
         var auditWithCurrentTime = new RequestAudited(Instant.now(), audit.principal(), audit.clientAddress(), audit.authMethod(), audit.requestType());
         try {

@@ -23,12 +23,19 @@ import org.apache.pekko.stream.StreamTcpException;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.stream.javadsl.StreamConverters;
 
-/** Adds images whose files must first be received or verified. */
+/**
+ * Downloads, receives or verifies an image file, and then passes it to the importer, which adds the
+ * image to the cluster.
+ * @param transfers empty on a witness (a node that only votes and stores no images)
+ */
 record ImageIngestion(
         ImageResource.Importer importer,
         Optional<ImageTransfer> transfers,
         ExpectedChecksum expectedChecksum) {
-    /** Returns the progress of downloading and adding an image. Nothing begins until it is read. */
+    /**
+     * Downloads and adds an image. The download starts only when the returned progress stream is
+     * consumed.
+     */
     Source<ProgressLine, ?> downloadAndAdd(
             String name, ImageDownload download, URI url, boolean allowLocal, RequestAudited audit) {
         var transfer = requireTransfer();
@@ -51,7 +58,7 @@ record ImageIngestion(
         return releaseOnTermination(TaskRegistry.chain(downloadProgress, _ -> add(name, file, audit)), file);
     }
 
-    /** Returns the progress of verifying and adding a file that is already on this server. */
+    /** Verifies and adds a file that is already on this server, and returns a progress stream. */
     Source<ProgressLine, ?> verifyAndAdd(String name, String path, RequestAudited audit) {
         var reservedPath = requireTransfer().reserve(name);
         var verifyProgress =
@@ -98,7 +105,10 @@ record ImageIngestion(
         return job.updates();
     }
 
-    /** Returns when the body is stored, with the progress of adding it. */
+    /**
+     * Blocks until the request body is stored in a temporary file. Then starts adding the image,
+     * and returns a progress stream.
+     */
     Source<ProgressLine, ?> receiveAndAdd(String name, HttpRequest request, RequestAudited audit) {
         var transfer = requireTransfer();
         var file = transfer.reserve(name);
@@ -157,7 +167,10 @@ record ImageIngestion(
                         "Use the web console or API of a server."));
     }
 
-    /** The temporary file is gone when the user reads a refusal, so no command can repair it. */
+    /**
+     * Removes the temporary path from an error message, along with any suggested command for fixing
+     * the file. The file is deleted before the user sees the message.
+     */
     private static Reply<Source<ProgressLine, ?>> hideTemporaryPath(
             Reply<Source<ProgressLine, ?>> reply, Path file) {
         return reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason)

@@ -39,24 +39,26 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
 
-/** {@code /images}: what disks begin as and CD drives have, the same on all servers. */
+/**
+ * Serves {@code /images}, which manages the disk templates and ISOs that are replicated to all
+ * servers.
+ */
 public record ImageResource(ApiContext api, Importer importer, Optional<ImageTransfer> transfers)
         implements Resource {
     private static final String PATH = "/api/v1/images";
     private static final String LIST_IMAGES_HINT = "List images: belay image list, or GET " + PATH;
 
-    /** Makes a cluster image from a file on this server. */
+    /** Creates a cluster image from a file on this server. */
     public interface Importer {
-        /** The stream reports progress; closing it cancels the import. */
+        /** Starts an import. The stream reports progress, and closing it cancels the import. */
         CompletionStage<Reply<Source<ProgressLine, ?>>> add(String name, String file, RequestAudited audit);
     }
 
     /**
-     * What the API shows of one.
-     *
-     * @param bytes so much room it takes on each server
-     * @param servers those that have it whole, of those that answer
-     * @param vms those whose specifications name it, as far as the caller may see them
+     * An image as the API shows it.
+     * @param bytes the space that the image occupies on each server
+     * @param servers the responding servers that have a complete copy
+     * @param vms the VMs that use the image; includes only VMs that the caller may access
      */
     public record ImageView(
             String name,
@@ -68,11 +70,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
             @WireName("lacking") List<MissingCopy> missingOn,
             List<VmName> vms) {}
 
-    /**
-     * A server that answers and does not have the image whole.
-     *
-     * @param reason for people
-     */
+    /** Explains why a responding server has no complete copy of an image. */
     public record MissingCopy(ServerName server, @WireName("why") String reason) {}
 
     @Override
@@ -201,7 +199,10 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         refuseIfExists(name);
     }
 
-    /** An image that no server has any more can be brought back, with the same bytes. */
+    /**
+     * Rejects the name of an existing image. The name is allowed if no responding server has a
+     * copy, so that a user can replace a lost image by adding the same content again.
+     */
     private void refuseIfExists(String name) {
         var existing = api.state(Singletons.IMAGES).find(name);
         if (existing.isEmpty()) {
@@ -219,8 +220,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     }
 
     /**
-     * Somebody may just be making a VM of it, of which this node has not heard. Servers keep the
-     * file for a while, and for as long as that VM names it.
+     * Removes an unused image. Another node may be creating a VM from the image at the same time.
+     * Servers therefore keep the file for a grace period, and for as long as any VM refers to it.
      */
     private HttpResponse remove(String name, HttpRequest request) {
         QueryParameters.of(request);
@@ -249,7 +250,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         return undoRemovalIfInUse(image, caller);
     }
 
-    /** Takes the removal back if another node has made a VM of the image meanwhile. */
+    /** Adds the image back if another node has created a VM from it in the meantime. */
     private HttpResponse undoRemovalIfInUse(ClusterImage image, Caller caller) {
         var name = image.name();
         var dependentVms = ImageUsers.of(image, api.reader().vms());
@@ -300,7 +301,10 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                 LIST_IMAGES_HINT);
     }
 
-    /** Returns what each server that answers lacks of the images. */
+    /**
+     * Returns, for each responding server, a map from image reference to the problem with that
+     * server's copy. An empty string means that the copy is complete.
+     */
     private Map<ServerName, Map<String, String>> queryImageProblems() {
         if (api.reader().versionRefusal(ImageFeature.MIN_CLUSTER_VERSION).isPresent()) {
             return Map.of();

@@ -22,19 +22,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sees each second which images the journal says that the cluster has, and fetches those that this
- * server lacks from another one. What nobody needs any more goes.
+ * Periodically reconciles this server's image store with the images in the cluster log. Missing
+ * images are fetched from other servers, and unused images are deleted.
  */
 final class ImageSync {
     private static final Logger LOG = LoggerFactory.getLogger(ImageSync.class);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
-    /** A server that dies says nothing more. */
+    /** Ends a transfer if the sending server has crashed. */
     private static final Duration READ_TIMEOUT = Duration.ofSeconds(20);
 
     private final NodeContext node;
     private final ImageStore store;
-    private String lastWarning = ""; // Only the task's thread uses this.
+    private String lastWarning = ""; // Accessed only by the thread that calls reconcile().
 
     ImageSync(NodeContext node, ImageStore store) {
         this.node = node;
@@ -42,7 +42,7 @@ final class ImageSync {
     }
 
     void reconcile() throws InterruptedException {
-        // Before it has read the cluster log, this node would take all images for unneeded.
+        // Until this node has read the cluster log, all images would appear unused.
         if (!node.isCaughtUp().getAsBoolean()) {
             return;
         }
@@ -62,7 +62,10 @@ final class ImageSync {
                 .collect(Collectors.toSet());
     }
 
-    /** From whichever server has it and time for it, not all from the same. */
+    /**
+     * Fetches an image from another server. The servers are tried in random order, to spread the
+     * load.
+     */
     private void fetch(ClusterImage image) throws InterruptedException {
         var peers = new ArrayList<>(node.servers().reachableServers());
         peers.remove(node.settings().self().name());
@@ -88,7 +91,6 @@ final class ImageSync {
         }
     }
 
-    /** Says it once, however often it is tried. */
     private void warnUnlessRepeated(String message) {
         if (!message.equals(lastWarning)) {
             LOG.warn(message);

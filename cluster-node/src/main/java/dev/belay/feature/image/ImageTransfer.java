@@ -21,14 +21,17 @@ import java.util.function.ToLongFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Receives an upload or a download into a temporary file, without holding it in memory. Blocks. */
+/**
+ * Streams an uploaded or downloaded image into a temporary file. File operations block the calling
+ * thread.
+ */
 public final class ImageTransfer {
     private static final Logger LOG = LoggerFactory.getLogger(ImageTransfer.class);
     static final Duration READ_TIMEOUT = Duration.ofSeconds(55);
     private static final int BUFFER_BYTES = 1 << 18;
     private static final long MIB = 1 << 20;
 
-    /** Guests write to the same file system. */
+    /** The disk space that must stay free, because VMs write to the same file system. */
     private static final long MIN_FREE_BYTES = 1024 * MIB;
 
     private final Path root;
@@ -41,7 +44,7 @@ public final class ImageTransfer {
         this.freeSpace = freeSpace;
     }
 
-    /** Deletes what an earlier process left. Only the first call does anything. */
+    /** Deletes the files that an earlier process left behind. Only the first call has an effect. */
     synchronized void deleteLeftovers() {
         if (!leftoversDeleted) {
             leftoversDeleted = true;
@@ -49,7 +52,10 @@ public final class ImageTransfer {
         }
     }
 
-    /** Reserves a file in a directory of its own, so that a VMDK cannot refer to another upload. */
+    /**
+     * Takes a transfer slot and returns a path for the temporary file. Each file gets its own
+     * directory, so that a VMDK image cannot refer to another upload.
+     */
     Path reserve(String name) {
         if (!transferSlots.tryAcquire()) {
             throw new ProblemException(
@@ -76,8 +82,9 @@ public final class ImageTransfer {
     }
 
     /**
+     * Copies the stream to the file, and verifies its length and checksum.
      * @param length negative if unknown
-     * @param progress gets the bytes received so far
+     * @param progress receives the number of bytes copied so far
      */
     void receive(
             InputStream in,
@@ -90,7 +97,8 @@ public final class ImageTransfer {
         Files.createDirectories(
                 file.resolveSibling(""),
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        // The image is then made from this file, next to it.
+        // Twice the size is needed, because the image is then created from this file on the same
+        // file system.
         requireFreeSpace(2 * Math.clamp(length, 0, Long.MAX_VALUE / 4));
         long received = 0;
         var digest = NativeDigest.of("SHA-256");
@@ -105,7 +113,8 @@ public final class ImageTransfer {
                 digest.update(buffer, 0, n);
                 received += n;
                 if (received % (64 * MIB) == 0) {
-                    // Gigabytes of dirty pages would stall the guests' writes.
+                    // Flush regularly, because gigabytes of dirty pages would stall the disk writes
+                    // of VMs.
                     out.force(false);
                     requireFreeSpace(0);
                 }

@@ -34,11 +34,14 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.stream.javadsl.StreamConverters;
 
 /**
- * Sends a GET request to a given IP address. The URL's host is used only for the Host header and
- * TLS. The JDK's clients would resolve it again, which permits DNS rebinding. Blocks.
+ * Sends a blocking GET request to a given IP address. The URL's host is used only for the Host
+ * header and TLS. The JDK's clients would resolve the host again, which permits DNS rebinding.
  */
 record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> sslContext) {
-    /** Parsing headers would normalize a signed Location and so invalidate it. */
+    /**
+     * Header parsing is off because it normalizes the {@code Location} header, which would break
+     * the signature of a signed URL.
+     */
     private static final Config SETTINGS =
             ConfigFactory.parseString(
                     """
@@ -58,9 +61,7 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> sslConte
                     }
                     """);
 
-    /**
-     * @param length negative if unknown
-     */
+    /** A streamed response. The length is negative if unknown. */
     record Response(
             int status,
             Optional<String> location,
@@ -129,7 +130,8 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> sslConte
         return HttpRequest.GET("/")
                 .addHeader(RawRequestURI.create(path + query))
                 .addHeader(RawHeader.create("Accept", "*/*"))
-                // Belay's API never treats a request with this header as coming from root.
+                // If this request reaches Belay's own API, the Via header prevents it from being
+                // authenticated as the local root user.
                 .addHeader(RawHeader.create("Via", "1.1 belay"));
     }
 

@@ -1,4 +1,4 @@
-/** Cluster images, and their replication to all servers. */
+/** Disk images and ISOs that are replicated to all servers. */
 @NullMarked
 package dev.belay.feature.image;
 

@@ -10,7 +10,7 @@ import dev.belay.os.PeriodicTask;
 import java.util.List;
 import java.util.Optional;
 
-/** Wires up {@code vm import}. */
+/** Wires up {@code belay vm import}, which imports VMs from other hypervisors. */
 public final class ImportFeature {
     private ImportFeature() {}
 
@@ -26,13 +26,17 @@ public final class ImportFeature {
                         .toList());
     }
 
-    /** Returns the route. On a witness, {@code staging} is empty. */
+    /**
+     * Returns the HTTP resources.
+     * @param staging empty on a witness (a node that only votes and runs no VMs)
+     */
     public static List<Resource> resources(ApiContext api, Optional<ImportStagingArea> staging) {
         return List.of(new ImportResource(api, staging));
     }
 
     private static void deleteUnusedFiles(NodeContext node, ImportStagingArea staging) {
-        // A node that lags might not know the VM that needs the files.
+        // Delete files only if this node's VM list is up to date. A stale list could omit a VM that
+        // needs them.
         if (node.isCaughtUp().getAsBoolean() && node.reader().isCurrent()) {
             staging.sweep(
                     () ->

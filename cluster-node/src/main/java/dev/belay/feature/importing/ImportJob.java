@@ -25,13 +25,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Copies the disks of one import and creates its VMs. Closing its job cancels the import, unless
- * the VMs are already being created.
+ * Imports VMs from another hypervisor by copying their disks and then creating the VMs. Closing the
+ * {@link ProgressJob} cancels the import, unless the VMs are already being created.
  */
 final class ImportJob {
     private static final Logger LOG = LoggerFactory.getLogger(ImportJob.class);
 
-    /** A client that is not reading by then was told that its request timed out. */
+    /**
+     * How long to wait for the client to start reading the progress stream. After this time the
+     * client's request has timed out, so the import is canceled.
+     */
     private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(30);
 
     private final CompletableFuture<ImportPlan> pendingPlan;
@@ -97,7 +100,8 @@ final class ImportJob {
     }
 
     private void onFailure(Throwable failure) {
-        // If a VM may exist, its disks stay until the sweep finds them unused.
+        // If a VM may have been created, keep the copied disks. The periodic cleanup deletes them
+        // if no VM uses them.
         boolean vmMayExist =
                 requestedVmCount > 0
                         && !(failure instanceof ProblemException e

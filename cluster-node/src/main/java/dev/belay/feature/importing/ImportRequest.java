@@ -12,9 +12,9 @@ import java.util.Optional;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /**
- * The body of {@code POST /imports}.
- *
- * @param disks paths by the source's disk IDs
+ * The body of {@code POST /imports}, which imports VMs from another hypervisor.
+ * @param path the location of the exported VMs on this server
+ * @param disks maps disk IDs in the export to disk files
  */
 record ImportRequest(Path path, ImportOptions options, Map<String, Path> disks) {
     private static final int MAX_TEXT_LENGTH = 1024;

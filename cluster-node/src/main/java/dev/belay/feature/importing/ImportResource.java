@@ -34,17 +34,26 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /imports}: creates VMs from another hypervisor's files on this server. */
+/**
+ * Serves {@code /imports}, which creates VMs from a source: files that come from another hypervisor
+ * and are accessible on this server.
+ */
 record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) implements Resource {
     private static final int MIN_CLUSTER_VERSION = 3;
 
-    /** A share that hangs must not collect threads. */
+    /** Limits concurrent reads, so that blocked threads cannot pile up if a network share hangs. */
     private static final Semaphore READER_PERMITS = new Semaphore(8);
 
-    /** Within the HTTP server's own timeout. */
+    /**
+     * How long a request waits for the source to be read. This must be shorter than the HTTP
+     * server's request timeout.
+     */
     private static final Duration READ_TIMEOUT = Duration.ofSeconds(18);
 
-    /** What the API shows of one VM in a source. */
+    /**
+     * An imported VM as the API shows it.
+     * @param file the VM's specification, in the format of a specification file
+     */
     record ImportedVm(JsonNode file, List<String> summary, List<String> warnings) {}
 
     @Override
@@ -84,15 +93,16 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                     return loadedPlan;
                 });
         var title = "Import " + FieldReader.toDisplayText(String.valueOf(importRequest.path().getFileName()));
-        // If the checks take long, the job waits for them, and reports a refusal in its stream.
+        // If validation fails quickly, the client gets an HTTP error. Otherwise the job waits for
+        // the validation and reports any error in its progress stream.
         awaitBriefly(validatedPlan);
         var job = ImportJob.start(validatedPlan, stagingArea, creator);
         return api.tasks().trackAndRespond(request, title, Optional.empty(), job.updates());
     }
 
     /**
-     * Waits for the plan and throws its failure, but returns when the HTTP response cannot wait any
-     * longer.
+     * Waits up to {@link #READ_TIMEOUT} for the plan. Throws if the plan fails within that time,
+     * but returns normally on timeout.
      */
     private static void awaitBriefly(CompletableFuture<ImportPlan> plan) {
         Handlers.await(
@@ -126,7 +136,8 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                         "Choose another name with --name.");
             }
         }
-        // Only this server will have the disks at the first start.
+        // The VMs must be able to run on this server, because no other server will have their disks
+        // when they first start.
         var onlyThisServer = new Placement(List.of(self), List.of(), List.of());
         try {
             creator.check(
@@ -166,7 +177,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
         return Responses.json(200, Map.of("done", true, "vms", vms));
     }
 
-    /** Uses a thread of its own, because the source may be on storage that hangs. */
+    /** Reads the source on a dedicated thread, because its storage may hang. */
     private static CompletableFuture<ImportPlan> readPlanAsync(ImportStagingArea stagingArea, ImportRequest importRequest) {
         if (!READER_PERMITS.tryAcquire()) {
             throw conflict(

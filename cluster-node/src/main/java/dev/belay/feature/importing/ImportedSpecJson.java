@@ -9,7 +9,10 @@ import dev.belay.model.VmSpec;
 import dev.belay.spec.SpecParser;
 import java.util.Locale;
 
-/** Writes an imported VM as a user would: only the fields that an import sets. */
+/**
+ * Converts an imported VM's specification to the user-facing JSON format. The JSON contains only
+ * the fields that an import sets.
+ */
 final class ImportedSpecJson {
     private ImportedSpecJson() {}
 
@@ -47,10 +50,14 @@ final class ImportedSpecJson {
         return vm;
     }
 
-    /** Validates the VM as if a user had written it, which also adds its internal disks. */
+    /**
+     * Validates the specification by parsing it like user input. The returned specification
+     * includes the internal disks that the parser adds.
+     */
     static VmSpec validate(VmSpec spec) {
         var json = of(spec);
-        // A guest can write any header into its disk, so the format is never probed.
+        // Set the format explicitly. Detecting it would be unsafe, because a guest can write any
+        // image header into its disk.
         json.path("disks").forEach(disk -> ((ObjectNode) disk).put("format", "raw"));
         return switch (SpecParser.parse(json.toString(), DocumentParser.Syntax.JSON)) {
             case SpecParser.Parsed(var parsedSpec) -> parsedSpec;

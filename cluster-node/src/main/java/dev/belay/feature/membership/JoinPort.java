@@ -22,15 +22,15 @@ import org.apache.pekko.stream.Materializer;
 import org.apache.pekko.stream.SystemMaterializer;
 
 /**
- * The port on the cluster's network at which machines join. It answers nothing else, and who has no
- * token learns nothing here.
+ * The HTTPS port through which new nodes join the cluster. It listens on the cluster network and
+ * serves only join requests, which require a join token.
  */
 public final class JoinPort {
     public static final String PATH = "/join";
 
     private static final Duration SHUTDOWN_GRACE_PERIOD = Duration.ofSeconds(2);
 
-    /** Somebody joins once in a while. */
+    /** A low limit suffices, because joins are rare. */
     private static final ApiLimits.Rate RATE_LIMIT = new ApiLimits.Rate(5, 20);
 
     private final MembershipResource membership;
@@ -44,10 +44,10 @@ public final class JoinPort {
     }
 
     /**
-     * Opens the port, which closes with its actor system, and tells which one it is.
-     *
-     * @param certificate whoever gets a token gets its fingerprint, too: a token that somebody
-     *     overhears would let them in
+     * Opens the port and returns its number. The port is closed when the actor system shuts down.
+     * @param certificate the TLS certificate, which protects join tokens from eavesdroppers. Each
+     * token includes the certificate's fingerprint, so that the joining machine can verify the
+     * certificate.
      */
     public static CompletionStage<Integer> open(
             ActorSystem<?> system,

@@ -18,15 +18,16 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Wires up adding and removing nodes. */
+/** Sets up the routes and background tasks that add and remove cluster nodes. */
 public final class MembershipFeature {
     private static final Logger LOG = LoggerFactory.getLogger(MembershipFeature.class);
 
     private MembershipFeature() {}
 
     /**
-     * @param restart ends this process at once, to start again with another vote
-     * @param leave ends this process for good
+     * Creates the feature.
+     * @param restart exits this process immediately, so that it restarts with a changed voting role
+     * @param leave exits this process without a restart, after the node has been removed
      */
     public static Feature of(NodeContext node, Runnable restart, Runnable leave) {
         var voterReconciler =
@@ -68,7 +69,10 @@ public final class MembershipFeature {
                                 .refusalReason(node.reader().vms()));
     }
 
-    /** Opens the port at which machines join, and returns the fingerprint of its certificate. */
+    /**
+     * Opens the {@link JoinPort} and returns the fingerprint of its certificate. Returns empty if
+     * the certificate cannot be loaded or created.
+     */
     public static Optional<Fingerprint> openJoinPort(NodeContext node, Endpoint endpoint) {
         var settings = node.settings();
         var address = HostAddress.withoutBrackets(settings.self().address());

@@ -36,7 +36,10 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** Nodes join and leave: tokens and removals for operators, and the join itself. */
+/**
+ * Handles changes to the cluster's membership: operators create join tokens and remove nodes, and
+ * new machines join.
+ */
 public record MembershipResource(ApiContext api, MembershipContext context) implements Resource {
     private static final int MAX_NAME_LENGTH = 60;
     private static final int MAX_ADDRESS_LENGTH = 255;
@@ -44,24 +47,21 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
     private static final int MAX_TOKEN_LENGTH = 60;
 
     /**
-     * A token for one more node.
-     *
-     * @param address where to join
+     * A token with which one node can join.
+     * @param address the address of the node to contact
      */
     public record JoinTokenView(String token, String address, @WireName("end") Instant expiresAt) {}
 
     /**
-     * A node that is no longer in the cluster.
-     *
-     * @param nodes those that are left
+     * The result of removing a node.
+     * @param nodes the remaining nodes
      */
     public record RemovalView(ServerName name, List<ServerName> nodes) {}
 
     /**
-     * What a node has to know of the cluster that it has joined.
-     *
-     * @param membershipVersion how often the list had changed
-     * @param encryption with the new node's key, if nodes speak encrypted; null: they never did
+     * The cluster state that a node receives when it joins.
+     * @param encryption the encryption state, which includes the new node's key if encryption is
+     * enabled; empty if the cluster has never used encryption
      */
     record JoinResponse(@WireName("changes") long membershipVersion, List<Member> nodes, Optional<EncryptionState> encryption) {
         static JoinResponse of(
@@ -73,8 +73,9 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
         }
 
         /**
-         * Nobody hears a node that was removed. Only the one that makes room may have to hand the
-         * journal over to the new node, unless it was the same machine.
+         * Drops the keys of removed nodes. If the new node replaces an old node, the old node's key
+         * is kept, because the old node may still have to transfer the cluster log. This exception
+         * does not apply if the two nodes have the same address.
          */
         private static EncryptionState withoutRemovedNodes(
                 EncryptionState state, MemberList memberList, MembershipInput.Join command) {
@@ -94,10 +95,10 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
     }
 
     /**
-     * What the cluster log says about the members.
-     *
-     * @param isDynamic false if the configuration lists them instead
-     * @param removalRefusal why a node cannot leave yet
+     * The membership information that this resource needs from the node.
+     * @param isDynamic true if the cluster log stores the members, and false if the configuration
+     * lists them
+     * @param removalRefusal returns why a node cannot be removed yet
      */
     public record MembershipContext(
             boolean isDynamic, Function<ServerName, Optional<String>> removalRefusal) {}
@@ -158,7 +159,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
         }
     }
 
-    /** From a machine that is no node yet, over the cluster's own network. */
+    /** Handles a join request, which arrives through the {@link JoinPort}. */
     HttpResponse join(HttpRequest request) {
         var joinRequest =
                 RequestBody.read(
@@ -168,7 +169,10 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
         return join(joinRequest.command(), joinRequest.key());
     }
 
-    /** WireGuard knows no names, so a machine with one also tells its address in numbers. */
+    /**
+     * Parses a join request. WireGuard needs an IP address, so a machine that joins by host name
+     * also sends {@code keyAddress}.
+     */
     private static JoinRequest parseJoinRequest(FieldReader fields) {
         var command = parseJoinCommand(fields);
         var address = fields.text("keyAddress", MAX_ADDRESS_LENGTH).orElse(command.address());
@@ -178,7 +182,10 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                         .map(key -> new EncryptionInput.Admit(command.name(), address, key)));
     }
 
-    /** The new node gets its answer when its key is told: the others know by that whom to hear. */
+    /**
+     * Adds the node. The response is sent only after the node's WireGuard key is registered,
+     * because the other nodes need that key to accept the node's traffic.
+     */
     private HttpResponse join(MembershipInput.Join joinRequest, Optional<EncryptionInput.Admit> key) {
         var encryption = api.state(Singletons.ENCRYPTION);
         if (encryption.enabled() && key.isEmpty()) {
@@ -187,7 +194,8 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                     "This cluster's traffic is encrypted, but this machine has no WireGuard.",
                     "Use Linux 5.6 or newer, or install wireguard-go; if wg is missing, install wireguard-tools. A container needs --cap-add NET_ADMIN --device /dev/net/tun. Or turn encryption off: run 'belay cluster encrypt --off' on a cluster node.");
         }
-        // Whoever has told a key is spoken to encrypted until it says itself that it is open.
+        // If the node already has a published key, update the key even if encryption is disabled.
+        // Peers keep encrypting traffic to such a node until it reports that it accepts plaintext.
         boolean hasPublishedKey = encryption.keyOf(joinRequest.name()).isPresent();
         var keyToRegister = key.filter(_ -> encryption.enabled() || hasPublishedKey);
         if (!hasPublishedKey) {
@@ -210,7 +218,10 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
         return Responses.json(200, JoinResponse.of(memberList, joinRequest, updatedEncryption));
     }
 
-    /** Before the node is in the list: there it would stay, and its token be used up. */
+    /**
+     * Validates the key before the node is added. A later failure would leave the node in the
+     * member list, with its token used up.
+     */
     private static void validateKey(EncryptionState encryption, EncryptionInput.Admit key) {
         if (EncryptionStateMachine.decide(encryption, Instant.now(), key)
                 instanceof Rejected<EncryptionEvent, Void>(_, var reason)) {
@@ -221,7 +232,8 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
 
     private Optional<EncryptionState> registerKey(Optional<EncryptionInput.Admit> key) {
         if (key.isEmpty()) {
-            // The new node will read all that ever was, and must not follow what is over.
+            // The new node will replay the whole cluster log. Send it the current encryption state,
+            // so that it can ignore the obsolete states in the log.
             return Optional.of(api.state(Singletons.ENCRYPTION)).filter(state -> state.version() > 0);
         }
         return Optional.of(

@@ -22,14 +22,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Follows the list of nodes in the journal: who is in the cluster, and whether this node votes. A
- * node that gets or loses its vote starts its process anew, while its VMs run on.
+ * Keeps this node consistent with the member list, which is stored in the cluster log. The list
+ * determines which nodes are in the cluster and which of them are Raft voters. A node that gains or
+ * loses its vote restarts its process. Its VMs keep running.
  *
- * <p>A node votes until Raft does without it, whatever the list says: if it stopped before, the
- * others could be too few to let it go.
+ * <p>Regardless of the member list, a node keeps voting until it has been removed from the Raft
+ * configuration. If it stopped earlier, the remaining voters might lack the quorum to commit that
+ * removal.
  */
 final class MembershipSync {
-    /** A change of voters is over after so many looks, of which there is one each second. */
+    /**
+     * At one poll per second, this many polls take longer than a change of the Raft configuration.
+     */
     private static final int MAX_REVOKED_PROMOTION_POLLS = 30;
 
     private static final Logger LOG = LoggerFactory.getLogger(MembershipSync.class);
@@ -42,18 +46,20 @@ final class MembershipSync {
     private final Runnable restart;
     private final Runnable leave;
 
-    private SavedMembers savedMembers; // Of the looks' thread only.
+    private SavedMembers savedMembers; // Accessed only by the polling thread.
 
-    /** How many nodes shall vote, until the list has it; 0: this node has nothing to say. */
+    /**
+     * The value of {@code cluster.voters} that still has to be committed, or 0 if there is none.
+     */
     private int pendingMaxVoters;
 
-    /** For so many looks in a row this node has waited with a vote that it shall not have. */
     private int revokedPromotionPolls;
 
     /**
-     * @param savedMembers what this process started with
-     * @param restart ends this process at once, to start again with another vote
-     * @param leave ends this process for good: the node is no longer in the cluster
+     * Creates the task.
+     * @param savedMembers the member list with which this process started
+     * @param restart exits this process immediately, so that it restarts with a changed voting role
+     * @param leave exits this process without a restart, after the node has been removed
      */
     MembershipSync(NodeContext node, SavedMembers savedMembers, Runnable restart, Runnable leave) {
         this.entities = node.entities();
@@ -71,8 +77,9 @@ final class MembershipSync {
         if (savedMembers.isFounding() && !members.isFounded()) {
             createCluster();
         }
-        // This node's copy may be old, so only the list itself knows whether that is new.
-        // Missing voters could be most of those that are left when fewer vote.
+        // Submit the setting even if it appears unchanged, because the local view may be stale.
+        // Wait until all voters are reachable. Otherwise, reducing the number of voters could leave
+        // the reachable voters without a quorum.
         if (pendingMaxVoters > 0
                 && members.isFounded()
                 && settings.nodeDirectory().missingVoters(model::isReachable).isEmpty()
@@ -103,8 +110,9 @@ final class MembershipSync {
     }
 
     /**
-     * Whether this node waits to be counted with a vote that the list does not give it any more. A
-     * leader may still be about to count it, so that has to be so for a while.
+     * Returns whether this node is still waiting to become a voter although the member list has
+     * withdrawn that vote. The condition must hold for many consecutive polls, because a leader may
+     * still be completing the promotion.
      */
     private boolean isPromotionRevoked() {
         boolean appearsRevoked = journal.isAwaitingPromotion() && !savedMembers.raftIdOf(savedMembers.self()).equals(savedMembers.raftId());
@@ -115,7 +123,8 @@ final class MembershipSync {
     private void createCluster() throws InterruptedException {
         var founder = savedMembers.nodes().getFirst();
         try {
-            // No node of an older version was ever in this cluster.
+            // A new cluster has no nodes with older software, so it can use the newest cluster
+            // version immediately.
             for (int version = journal.version() + 1; version <= ClusterVersion.NEWEST; version++) {
                 journal.upgradeVersion(version)
                         .toCompletableFuture()
@@ -127,7 +136,7 @@ final class MembershipSync {
         }
     }
 
-    /** Tells the list something; if it does not take that now, a later look tells it again. */
+    /** Submits a change and returns whether it was committed. If not, a later poll retries. */
     private boolean tryCommit(MembershipInput input) throws InterruptedException {
         try {
             var reply =
@@ -152,7 +161,10 @@ final class MembershipSync {
         }
     }
 
-    /** Without a vote, so the journal does not need this node in this moment. */
+    /**
+     * Leaves the cluster or restarts as a voter if the member list requires it. Exiting is safe,
+     * because this node is not part of the quorum.
+     */
     private void reconcileNonVoter() {
         var member = savedMembers.nodes().stream().filter(node -> node.name().equals(savedMembers.self())).findAny();
         if (member.isEmpty()) {
@@ -171,11 +183,14 @@ final class MembershipSync {
                     .toCompletableFuture()
                     .get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException _) {
-            return false; // Nobody says so.
+            return false; // Keep voting until Raft confirms the removal.
         }
     }
 
-    /** Notes with which vote the next process of this node starts; empty: with none. */
+    /**
+     * Saves the Raft ID that this node will use after its next restart. The ID is empty for a
+     * non-voter.
+     */
     private void saveRaftId(String raftId) {
         save(new SavedMembers(savedMembers.self(), false, raftId, savedMembers.revision(), savedMembers.nodes()));
     }

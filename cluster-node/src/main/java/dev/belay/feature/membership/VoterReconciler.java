@@ -12,13 +12,12 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
 
 /**
- * While this node leads the journal, compares each second who shall vote, by the list of nodes,
- * with who does, and lets Raft take one step. Whoever leads next goes on from what there is then.
- *
- * @param raftPort that of all voters' Raft peers
+ * Changes the Raft configuration, one step per call, until its voters match the cluster's member
+ * list. Only the Raft leader acts. This class keeps no state, so a new leader can continue an
+ * unfinished change.
  */
 record VoterReconciler(ClusterModel model, RaftJournal journal, int raftPort) {
-    /** Longer than the journal gives a step. */
+    /** Exceeds the timeout that {@link RaftJournal} applies to one configuration change. */
     private static final Duration STEP_TIMEOUT = Duration.ofSeconds(20);
 
     void reconcile() throws InterruptedException {
@@ -41,7 +40,8 @@ record VoterReconciler(ClusterModel model, RaftJournal journal, int raftPort) {
             return;
         }
         try {
-            // This node's copy may lag, and voters must not be those of an old list.
+            // This node's view may lag, and the voters must not be changed based on a stale member
+            // list.
             long highestSequenceNr =
                     journal.highestSequenceNr(Singletons.MEMBERS.persistenceId())
                             .toCompletableFuture()

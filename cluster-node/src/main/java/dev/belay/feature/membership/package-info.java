@@ -1,4 +1,4 @@
-/** Adds and removes nodes, and changes the voters. */
+/** Adds and removes nodes, and changes the set of Raft voters. */
 @NullMarked
 package dev.belay.feature.membership;
 

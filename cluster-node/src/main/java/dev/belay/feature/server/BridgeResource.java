@@ -15,7 +15,7 @@ import java.util.TreeSet;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /bridges}: the networks that VMs can be attached to. */
+/** Serves {@code /bridges}, which lists the networks that VMs can be attached to. */
 record BridgeResource(ApiContext api) implements Resource {
     private static final int MIN_CLUSTER_VERSION = 3;
 

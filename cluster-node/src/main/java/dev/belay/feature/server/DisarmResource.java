@@ -20,7 +20,10 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /disarm} and {@code /arm}: automatic moves, off for a while and on again. */
+/**
+ * Serves {@code /disarm}, which temporarily disables automatic failover, and {@code /arm}, which
+ * enables it again.
+ */
 record DisarmResource(ApiContext api) implements Resource {
     private static final int MAX_REASON_LENGTH = 200;
     private static final int MAX_REQUESTER_LENGTH = 60;

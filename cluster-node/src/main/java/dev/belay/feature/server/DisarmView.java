@@ -7,8 +7,8 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * Whether Belay moves VMs by itself, as the API shows it. While it does, all fields but the first
- * are null.
+ * The API's view of whether automatic failover is temporarily disabled (disarmed). The optional
+ * fields are present only while failover is disarmed.
  */
 public record DisarmView(
         boolean disarmed,

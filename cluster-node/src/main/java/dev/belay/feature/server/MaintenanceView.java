@@ -12,10 +12,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * How far a server in maintenance is with getting empty.
- *
- * @param empty nothing of any VM is on it, nothing comes, and what left it runs elsewhere
- * @param unprotected VMs that run on one server only because this one takes no second copy
+ * The API's view of a server in maintenance mode, from which all VMs are being evacuated.
+ * @param empty whether evacuation is complete: no VM is on the server or migrating to it, and the
+ * evacuated VMs run elsewhere
+ * @param unprotected the VMs that have no standby copy because this server is in maintenance mode
  */
 public record MaintenanceView(
         Instant since,

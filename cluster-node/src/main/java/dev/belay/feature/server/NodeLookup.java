@@ -8,7 +8,10 @@ import dev.belay.input.FieldReader;
 import java.util.Comparator;
 import java.util.stream.Stream;
 
-/** Finds the node that a request names, or throws the problem that there is none. */
+/**
+ * Finds nodes by the name given in an API request. Lookups throw a {@link ProblemException} if
+ * there is no match.
+ */
 public record NodeLookup(ClusterReader reader) {
     public NodeInfo server(String name) {
         var node = node(name);

@@ -25,22 +25,25 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * One node as the API shows it. What only servers have is null for a witness.
- *
- * @param incarnation null when it was never admitted
- * @param qemu its version; null while it is not told
- * @param machine the versioned machine type that a VM gets which starts there
- * @param cpu the model, vendor, missing features and clock rate that its guests get
- * @param lockstep whether VMs may run in lockstep with it
- * @param vms those that it runs
- * @param secondaries those whose second copy it has, or is getting
- * @param clockAheadSeconds how far its clock is ahead of that of the node that answers; null when
- *     hardly at all
- * @param health that of its sickest part; null when none is known to be sick
- * @param components how its parts are, as far as it has told
- * @param openToAll whether its API answers anybody who reaches it; null while it is not told
- * @param cutOffFrom nodes that it does not hear, or that do not hear it, though others hear both
- * @param neededForQuorum whether all VMs stand still without it, as too few other voters answer
+ * A node as the API shows it. Server-specific fields are empty for a witness, which only votes.
+ * @param incarnation the server's generation number, which increases after a reboot or fencing;
+ * empty if the server never joined the cluster
+ * @param qemu the QEMU version; empty until the server reports it
+ * @param machine the versioned machine type given to VMs that start on this server
+ * @param cpu the model, vendor, missing features and clock rate that guests see
+ * @param lockstep whether the server supports running VMs in lockstep with another server
+ * @param vms the VMs that the server runs
+ * @param secondaries the VMs for which the server holds or is receiving a standby copy
+ * @param clockAheadSeconds how far the node's clock is ahead of the clock of the node that serves
+ * the request; empty if the difference is negligible
+ * @param health the worst health of any component; empty if no component is known to be unhealthy
+ * @param components the reported state of components such as NICs and drives
+ * @param openToAll whether the node's API requires no authentication; empty until the node reports
+ * it
+ * @param cutOffFrom the peers with which this node has no two-way connection, although other nodes
+ * can reach both sides
+ * @param neededForQuorum whether the cluster would lose its quorum, and so pause all VMs, if this
+ * node failed
  */
 public record NodeView(
         ServerName name,
@@ -158,7 +161,10 @@ public record NodeView(
                 .collect(Collectors.joining());
     }
 
-    /** Where it stands and why, without what else there is to say of it. */
+    /**
+     * Explains the node's state, without the notes on connectivity, clock skew, quorum and
+     * maintenance.
+     */
     public static String describeState(NodeInfo node, Optional<DisarmPeriod> disarmPeriod) {
         if (node.state().equals("absent") && node.role().equals("server")) {
             return "The server is configured but has never joined the cluster. Start Belay on it.";

@@ -27,13 +27,19 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /spread}: proposes live migrations, and makes them one at a time. */
+/**
+ * Serves {@code /spread}, which proposes live migrations to rebalance the cluster. On request, it
+ * runs the migrations one at a time.
+ */
 record RebalanceResource(ApiContext api) implements Resource {
 
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
     private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
 
-    /** Time spent copying does not count: a copy fails by itself if it makes no progress. */
+    /**
+     * Time spent syncing the VM to another server does not count, because a stalled sync fails by
+     * itself.
+     */
     private static final Duration FINISH_TIMEOUT = Duration.ofHours(12);
 
     private record Step(String vm, String to) {}
@@ -98,7 +104,7 @@ record RebalanceResource(ApiContext api) implements Resource {
         return api.tasks().trackAndRespond(request, "Spread VMs", Optional.empty(), job.updates());
     }
 
-    /** Returns when the VM is protected on its new server. */
+    /** Migrates a VM and blocks until it is protected against a failure of its new server. */
     private void migrate(Step step, Caller caller) throws IOException, InterruptedException {
         var name = new VmName(step.vm());
         var target = new ServerName(step.to());
@@ -120,7 +126,7 @@ record RebalanceResource(ApiContext api) implements Resource {
             if (isOnTarget && VmExplanation.protection(vm, view) == VmExplanation.Protection.PROTECTED) {
                 return;
             }
-            // At first, this node may not have read of the request.
+            // Allow a grace period, because this node's view may not include the request yet.
             boolean isAbandoned =
                     !vm.vm().shouldRun()
                             || (!isOnTarget

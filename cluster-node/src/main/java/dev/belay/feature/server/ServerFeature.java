@@ -13,7 +13,10 @@ import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
-/** Wires up the routes for servers and for disarming. */
+/**
+ * Wires up the routes that manage servers, list network bridges, rebalance VMs and temporarily
+ * disable (disarm) automatic failover.
+ */
 public final class ServerFeature {
     private ServerFeature() {}
 
@@ -23,7 +26,9 @@ public final class ServerFeature {
     }
 
     /**
-     * @param readmission lets a node that lost its copy of the cluster log start a new one
+     * Returns the feature's HTTP resources.
+     * @param readmission allows a node that lost its copy of the cluster log to start with an empty
+     * log
      */
     public static List<Resource> resources(
             ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmission) {

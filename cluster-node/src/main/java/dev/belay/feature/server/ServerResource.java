@@ -25,7 +25,10 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /servers}: every node of the cluster, witnesses too, as this node sees them. */
+/**
+ * Serves {@code /servers}, which shows and manages all nodes of the cluster. That includes
+ * witnesses, which vote but run no VMs. GET requests return this node's local view.
+ */
 record ServerResource(
         ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmission)
         implements Resource {
@@ -144,7 +147,7 @@ record ServerResource(
                 : Incarnation.NONE;
     }
 
-    /** Somebody who may ask for some VMs only sees no others there. */
+    /** Returns the node's view, omitting the VMs that the caller may not access. */
     private NodeView toView(NodeInfo node, Caller caller) {
         return NodeView.of(
                 node.withVms(node.vms().stream().filter(caller::canAccess).toList()),

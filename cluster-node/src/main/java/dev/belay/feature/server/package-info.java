@@ -1,4 +1,7 @@
-/** The API for servers: maintenance mode, quarantine and disarming. */
+/**
+ * The API for managing servers, including maintenance mode, quarantine and temporarily disabling
+ * failover.
+ */
 @NullMarked
 package dev.belay.feature.server;
 

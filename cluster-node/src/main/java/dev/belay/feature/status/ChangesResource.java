@@ -21,15 +21,17 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
 /**
- * {@code /changes}: tells a page when to look again. Many changes at once are one, and a quiet
- * stream repeats itself, as a browser hides comments from its page, which could not tell a quiet
- * cluster from a cut wire.
+ * Serves {@code /changes}, a stream of server-sent events (SSE) that prompt the web console to
+ * refresh. Bursts of changes are coalesced.
+ *
+ * <p>An idle stream repeats its last event as a heartbeat, so that the console can detect a lost
+ * connection. SSE comment lines cannot serve as heartbeats here, because browsers do not expose
+ * them to scripts.
  */
 final class ChangesResource extends AllDirectives implements Resource {
-    /** Nobody sees more pictures in a second than this leaves. */
+    /** Users would not notice more frequent refreshes. */
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
-    /** After so many looks without a change it is told again. */
     private static final int POLLS_PER_HEARTBEAT = 8;
 
     private static final Marshaller<Source<ByteString, ?>, RequestEntity> EVENT_STREAM =
@@ -72,7 +74,7 @@ final class ChangesResource extends AllDirectives implements Resource {
                                         "current", reader.isCurrent())));
     }
 
-    /** What one page heard last. */
+    /** Drops repeated events on one stream, except for heartbeats. */
     private static final class Deduplicator {
         private String lastEvent = "";
         private int pollsSinceLastEvent;

@@ -22,18 +22,19 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
-/** What this node sees of the whole cluster, for those who sum it up. */
+/**
+ * Builds a snapshot of this node's view of the whole cluster, as input for status summaries, alerts
+ * and forecasts.
+ */
 public final class ClusterObserver {
     private ClusterObserver() {}
 
-    /** All of it, for Belay itself. */
+    /** Returns an unfiltered snapshot, for internal use. */
     public static ObservedCluster observe(ClusterReader reader) {
         return observe(reader, Caller.ROOT);
     }
 
-    /**
-     * @param caller who may ask for some VMs only, and then sees no others
-     */
+    /** Returns a snapshot that contains only the VMs that the caller may access. */
     static ObservedCluster observe(ClusterReader reader, Caller caller) {
         var view = filterFor(reader.view(), caller);
         var nodes = reader.nodes();
@@ -48,7 +49,7 @@ public final class ClusterObserver {
                                 observeNode(
                                         node,
                                         view.disarmPeriod(),
-                                        // What came of a drill may name any VM.
+                                        // The result of a failover drill may mention any VM.
                                         caller.permissions().isForAllVms()
                                                 ? reader.state(Singletons.DRILLS)
                                                 : DrillPlan.EMPTY))
@@ -62,7 +63,8 @@ public final class ClusterObserver {
     }
 
     private static List<Concern> notices(ClusterReader reader, List<NodeInfo> nodes) {
-        // An old and a new leader may report the same failing heartbeat.
+        // Remove duplicates: after a leader change, both the old and the new leader may report that
+        // calls to the heartbeat URL fail.
         var concernsById = new TreeMap<String, Concern>();
         Stream.concat(
                         reader.notices().stream(),

@@ -19,18 +19,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One client of the event stream. It reads the feed only when the client has taken what came
- * before, so a slow client costs one batch of memory and no more. Nothing is handed over from the
- * writer: a wake-up only says that reading is worth while, so none can be lost.
+ * Streams cluster log entries to one client as server-sent events (SSE). The next batch is read
+ * only when the client has consumed the previous batch, which bounds the memory needed for a slow
+ * client. A notification about new entries carries no data and only triggers a read, so a missed
+ * notification loses no entries.
  */
 final class EventFollower {
     private static final Logger LOG = LoggerFactory.getLogger(EventFollower.class);
     private static final int BATCH_SIZE = 100;
 
-    /** A comment: no client takes it for a message. */
+    /** An SSE comment, which clients do not treat as an event. */
     private static final ByteString HEARTBEAT = ByteString.fromString(":\n\n");
 
-    /** The journal is read again after this long, even without a wake-up. */
+    /** The log is read again after this interval, even if no new entry was signaled. */
     private static final Duration MAX_POLL_INTERVAL = Duration.ofSeconds(5);
 
     private final JournalFeed feed;
@@ -42,8 +43,8 @@ final class EventFollower {
     }
 
     /**
-     * The entries as server-sent events. They are written out here, as Pekko's own know no
-     * comments, and a heartbeat is one.
+     * Returns the entries from the given offset on. They are encoded by hand, because Pekko's SSE
+     * support cannot send the comment lines that serve as heartbeats.
      */
     static Source<ByteString, NotUsed> source(
             JournalFeed feed, long from, Predicate<Entry> filter, Duration heartbeatInterval) {
@@ -67,11 +68,12 @@ final class EventFollower {
     }
 
     /**
-     * The entries from {@code from} on. Empty after a sleep: each step ends, so that a quiet stream
-     * holds no growing chain of futures.
+     * Reads a batch at offset {@code from}, and returns it with the next offset. If there are no
+     * entries, this method waits and then returns an empty batch. Retrying recursively instead
+     * would build an ever-growing chain of futures on an idle stream.
      */
     private CompletionStage<Optional<Pair<Long, List<Entry>>>> nextBatch(long from) {
-        // Armed before the read: what is appended after the read wakes us up.
+        // Install the signal before reading, so that an append after the read is not missed.
         var appendSignal = new CompletableFuture<Boolean>();
         currentAppendSignal.set(appendSignal);
         return feed.read(from, BATCH_SIZE)
@@ -85,7 +87,7 @@ final class EventFollower {
                                 : CompletableFuture.completedFuture(entries))
                 .handle((entries, failure) -> {
                     if (failure != null) {
-                        // Ends the stream; the client comes back with the last id it has.
+                        // End the stream. The client reconnects with its last event ID.
                         LOG.warn("cluster log read failed at offset {}", from, failure);
                         return Optional.empty();
                     }

@@ -28,7 +28,10 @@ import org.apache.pekko.http.javadsl.server.Route;
 import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
-/** {@code /events}: the journal's global order, in pages and as a stream. */
+/**
+ * Serves {@code /events}, which returns the events of the cluster log in order, as pages or as a
+ * stream.
+ */
 final class EventResource extends AllDirectives implements Resource {
     private static final int MAX_PAGE_SIZE = 1000;
     private static final int DEFAULT_PAGE_SIZE = 100;
@@ -47,7 +50,8 @@ final class EventResource extends AllDirectives implements Resource {
     }
 
     /**
-     * @param next where to go on reading
+     * A page of events.
+     * @param next the offset at which the next page starts
      */
     private record Page(List<EventView> events, long next) {}
 
@@ -75,7 +79,8 @@ final class EventResource extends AllDirectives implements Resource {
 
     private Route stream(HttpRequest request) {
         var query = QueryParameters.of(request, "from", "name", "by");
-        // A browser that reconnects repeats the query and adds the header: the header is newer.
+        // A reconnecting browser repeats the query and adds the Last-Event-ID header, so the header
+        // takes precedence.
         var from =
                 offsetAfterLastEventId(request)
                         .orElseGet(() ->
@@ -89,9 +94,9 @@ final class EventResource extends AllDirectives implements Resource {
     }
 
     /**
-     * Takes only the events of the VM or server that the query names, and only the requests of whom
-     * it names, or all if it names none. Whoever may ask for some VMs only sees what happened to
-     * these.
+     * Returns the filter for the optional parameters {@code name} (a VM or server) and {@code by}
+     * (the user who sent an audited request). A caller who is restricted to certain VMs receives
+     * only the events of those VMs.
      */
     private static Predicate<Entry> entryFilter(QueryParameters query, Caller caller) {
         var nameFilter =

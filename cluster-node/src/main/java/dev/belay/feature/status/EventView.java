@@ -10,12 +10,11 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * One stored event as the API shows it.
- *
- * @param entity the persistence id, like {@code vm|web}
- * @param kind what it happened to, {@code vm}, {@code server} or {@code cluster}
- * @param name which one
- * @param event its fields, and {@code type}: its record's name
+ * An event from the cluster log, as the API shows it.
+ * @param entity the persistence ID of the entity that emitted the event, such as {@code vm|web}
+ * @param kind the entity's type, such as {@code vm}, {@code server} or {@code cluster}
+ * @param name the entity's name
+ * @param event the event's fields, plus a {@code type} field with the name of the event type
  */
 public record EventView(
         long offset,

@@ -17,7 +17,10 @@ import java.util.Map;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /health}: live says that this process answers, ready that it can do its work. */
+/**
+ * Serves {@code /health}. The liveness check succeeds whenever this process responds. The readiness
+ * check succeeds only if the node can do its work, which requires a quorum.
+ */
 record HealthResource(ApiContext api) implements Resource {
 
     @Override
@@ -57,7 +60,7 @@ record HealthResource(ApiContext api) implements Resource {
                         details));
     }
 
-    /** Answers a caller whom this node does not know, and tells nothing else about the cluster. */
+    /** Responds to an unauthenticated caller, without revealing details about the cluster. */
     private HttpResponse checkReadinessWithoutDetails(HttpRequest request) {
         QueryParameters.of(request);
         if (!api.reader().readiness().ready()) {

@@ -21,7 +21,10 @@ import java.util.TreeMap;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** The load history of VMs and servers, which each server keeps for what ran on it. */
+/**
+ * Serves the resource usage history of VMs and servers. Each server stores the samples for itself
+ * and for the VMs that ran on it.
+ */
 record LoadResource(ApiContext api) implements Resource {
     private static final int MIN_CLUSTER_VERSION = 3;
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(1);
@@ -67,7 +70,8 @@ record LoadResource(ApiContext api) implements Resource {
                                         api.reader().version() < MIN_CLUSTER_VERSION ? List.of() : servers,
                                         replyTo -> new ServerQueryHandler.GetLoad(vm, wholeDay, replyTo),
                                         ASK_TIMEOUT));
-        // In the five minutes of a migration, two servers have a sample.
+        // Keep one sample per timestamp. If a VM migrated during a sampling interval, both servers
+        // have a sample for that interval.
         var samplesByTime = new TreeMap<Long, LoadSample>();
         replies.values()
                 .forEach(reply ->

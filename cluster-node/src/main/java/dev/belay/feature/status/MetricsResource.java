@@ -51,18 +51,19 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /**
- * {@code /metrics}, as Prometheus reads them: what this node measures itself, and what it knows of
- * the whole cluster. The latter only while it follows the others, so that an old figure never
- * contradicts a new one.
+ * Serves {@code /metrics} in the Prometheus text format. Local metrics are always included.
+ * Cluster-wide metrics are included only while this node's view of the cluster is up to date, so
+ * that a lagging node does not contradict the other nodes.
  */
 public record MetricsResource(ApiContext api, LocalMetrics localMetrics) implements Resource {
     private static final double BYTES_PER_MIB = 1024.0 * 1024;
 
     /**
-     * What this node measures itself.
-     *
-     * @param lockstep of each VM whose primary runs here
-     * @param leaseRenewals empty on a witness
+     * The sources of this node's own measurements.
+     * @param lockstep statistics about VMs that run in lockstep on two servers; covers the VMs
+     * whose primary is on this server
+     * @param leaseRenewals empty on a witness (a node that only votes)
+     * @param load the latest resource usage of each VM; the empty key stands for the server itself
      */
     public record LocalMetrics(
             Supplier<List<LockstepStatistics>> lockstep,
@@ -257,7 +258,6 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                 item -> value.applyAsDouble(item.getValue()));
     }
 
-    /** How the parts of this server are. */
     private MetricSnapshot componentHealth() {
         var self = api.reader().readiness().node();
         return gauge(
@@ -468,7 +468,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
         return gaugePerItem("belay_lockstep_" + name, help, statistics, "vm", LockstepStatistics::vm, value);
     }
 
-    /** The writer adds {@code _total} to the name. */
+    /** Builds a counter. The Prometheus writer appends {@code _total} to the name. */
     private static MetricSnapshot lockstepCounter(
             List<LockstepStatistics> statistics,
             String name,

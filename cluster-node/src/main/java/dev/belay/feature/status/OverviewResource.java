@@ -30,18 +30,28 @@ import java.util.function.Predicate;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** The cluster at one glance: how it is, what to do, and what would follow if a node died. */
+/**
+ * Serves the cluster overview, the list of open problems, and forecasts of what would happen if a
+ * node failed.
+ */
 final class OverviewResource implements Resource {
-    /** Forecasts for more servers than these take too long to be part of each overview. */
+    /**
+     * In a cluster with more servers than this, the overview omits the forecasts, because computing
+     * them would take too long.
+     */
     private static final int MAX_FORECAST_SERVERS = 8;
 
     private final ClusterReader reader;
 
-    /** However many pages are open, each change is summed up once. */
+    /**
+     * The last overview, cached so that it is not recomputed for every browser that shows the web
+     * console.
+     */
     private volatile Optional<CachedOverview> cache = Optional.empty();
 
     /**
-     * @param fullCluster what Belay itself sees, as forecasts need all VMs
+     * An overview and the inputs from which it was computed. The inputs include {@code fullCluster}
+     * because forecasts also depend on VMs that the caller may not access.
      */
     private record CachedOverview(
             ObservedCluster fullCluster,

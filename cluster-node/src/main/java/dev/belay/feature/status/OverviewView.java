@@ -20,10 +20,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The whole cluster in one answer, and no more than a page shows at once.
- *
- * @param node the one that answers
- * @param recentFailovers the last failovers and planned moves of all VMs, the newest first
+ * A summary of the whole cluster, with the data for the web console's overview page.
+ * @param node the responding node
+ * @param recentFailovers the latest failovers and planned migrations of all VMs, newest first
  */
 public record OverviewView(
         ServerName node,
@@ -34,9 +33,11 @@ public record OverviewView(
     private static final int MAX_RECENT_FAILOVERS = 8;
 
     /**
-     * @param vms how many run there
-     * @param failureForecast what would follow, in a few words; null for a witness, for one that is lost,
-     *     and in a cluster of many servers: ask for each one then
+     * A node in the overview.
+     * @param vms the number of VMs that run on the node
+     * @param failureForecast summarizes what would happen if the node failed. It is empty if the
+     * node is unreachable or is a witness (which only votes). It is also empty in large clusters,
+     * where clients must request each forecast separately.
      */
     public record NodeSummary(
             ServerName name,
@@ -49,8 +50,10 @@ public record OverviewView(
             @WireName("ifItDies") Optional<String> failureForecast) {}
 
     /**
-     * @param primary where it runs, or may run
-     * @param percent how much of its copy the second server has; null: it is not getting one
+     * A VM in the overview.
+     * @param primary the server on which the VM runs or is permitted to run
+     * @param secondary the server that holds a standby copy of the VM or its disks
+     * @param percent the progress of the sync to the secondary; empty if no sync is running
      */
     public record VmSummary(
             VmName name,
@@ -67,7 +70,7 @@ public record OverviewView(
                     spec.name(),
                     spec.level(),
                     condition,
-                    // Of one that is lost for certain only the copy is left.
+                    // Show no primary during a failover, because the primary has failed.
                     RunRights.current(state)
                             .filter(_ -> !(state instanceof FailingOver))
                             .map(RunRight::server),
@@ -81,9 +84,8 @@ public record OverviewView(
     }
 
     /**
-     * One VM's way from one server to another, or back to the same.
-     *
-     * @param totalMs null while it goes on
+     * A failover or planned migration of one VM. The target may be the same server as the source.
+     * @param totalMs empty while in progress
      */
     public record FailoverSummary(
             VmName vm,

@@ -18,7 +18,8 @@ public final class StatusFeature {
     private StatusFeature() {}
 
     /**
-     * @param leaseRenewer empty on a witness
+     * Creates the feature.
+     * @param leaseRenewer empty on a witness (a node that only votes and runs no VMs)
      */
     public static Feature of(NodeContext node, JournalFeed feed, Optional<LeaseRenewer> leaseRenewer) {
         var localMetrics =

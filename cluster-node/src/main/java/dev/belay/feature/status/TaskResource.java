@@ -13,7 +13,7 @@ import java.util.List;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /tasks}: long operations and their progress. */
+/** Serves {@code /tasks}, which lists and cancels this node's long-running operations. */
 record TaskResource(ApiContext api) implements Resource {
     @Override
     public void register(RouteTable routes) {

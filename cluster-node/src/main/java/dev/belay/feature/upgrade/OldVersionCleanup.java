@@ -9,7 +9,7 @@ import java.util.function.IntSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Deletes versions of Belay that this machine does not need any more. */
+/** Deletes installed versions of Belay that this machine no longer needs. */
 final class OldVersionCleanup {
     private static final Logger LOG = LoggerFactory.getLogger(OldVersionCleanup.class);
     private static final Duration CLEANUP_INTERVAL = Duration.ofMinutes(10);
@@ -17,10 +17,12 @@ final class OldVersionCleanup {
     private OldVersionCleanup() {}
 
     /**
-     * Looks again and again, as VMs run from the version that started them until they are stopped.
-     *
-     * @param clusterVersion a version that does not speak it is nothing to go back to
-     * @param qemuBuilds those of this server, or of a node without VMs
+     * Returns the cleanup task. The task is periodic because an old version may become unused at
+     * any time: each VM depends on the version that started it for as long as the VM runs.
+     * @param clusterVersion the format version that the cluster currently uses; a node cannot roll
+     * back to an installation that does not support it
+     * @param qemuBuilds this server's QEMU builds, or {@code QemuBuilds.NONE} on a node that runs
+     * no VMs
      */
     static PeriodicTask task(
             InstalledVersions installedVersions, IntSupplier clusterVersion, QemuBuilds qemuBuilds) {

@@ -14,12 +14,17 @@ import java.util.Optional;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 
-/** Wires up the cluster version, and the cleanup of installed versions. */
+/**
+ * Sets up cluster version upgrades (see {@link VersionUpgrader}) and the deletion of old Belay
+ * installations.
+ */
 public final class UpgradeFeature {
     private UpgradeFeature() {}
 
     /**
-     * @param recordMinVersion notes in the data directory that builds without this version are too old
+     * Creates the feature.
+     * @param recordMinVersion writes a cluster version to the data directory; from then on, only
+     * builds that support this version may use the directory
      */
     public static Feature of(NodeContext node, IntConsumer recordMinVersion) {
         var upgrader =

@@ -3,10 +3,16 @@ package dev.belay.feature.upgrade;
 import dev.belay.entity.Reply;
 import java.util.concurrent.CompletionStage;
 
-/** The versions of the cluster and its nodes. */
+/**
+ * Reports and upgrades the cluster version, which determines the features and data formats that
+ * nodes may use.
+ */
 public interface UpgradeService {
     UpgradeStatus versions();
 
-    /** Raises the cluster version now, if all nodes are up and support it. No node can go back. */
+    /**
+     * Upgrades the cluster version immediately, if all nodes are up and support the new version.
+     * Afterward, no node can be downgraded.
+     */
     CompletionStage<Reply<UpgradeStatus>> finishUpgrade();
 }

@@ -8,12 +8,13 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Which versions the cluster and its nodes have.
- *
- * @param version the cluster's
- * @param next the one that it gets when all nodes understand it; empty: this node knows none
- * @param supportedSince when the last node came up that understands it; empty: one does not, or is away
- * @param upgradeDelay how long it takes from then on until the cluster gets it
+ * The versions of the cluster and its nodes.
+ * @param version the current cluster version, which determines the features and data formats that
+ * nodes may use
+ * @param next the next cluster version; empty if this node supports no newer version
+ * @param supportedSince the time since which all nodes have supported the next version; empty if a
+ * node does not support it or is unreachable
+ * @param upgradeDelay the time from {@code supportedSince} until the automatic upgrade
  */
 public record UpgradeStatus(
         int version,
@@ -22,7 +23,8 @@ public record UpgradeStatus(
         Duration upgradeDelay,
         List<Node> nodes) {
     /**
-     * @param build empty: the node is away
+     * A node's software version.
+     * @param build empty if the node is unreachable
      */
     public record Node(ServerName name, Optional<BuildVersion> build) {}
 }

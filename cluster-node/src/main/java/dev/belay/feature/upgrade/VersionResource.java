@@ -11,7 +11,10 @@ import java.util.function.Supplier;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /cluster/version}: which versions the cluster and its nodes have. */
+/**
+ * Serves {@code /cluster/version}. Clients can read the versions of the cluster and its nodes, and
+ * can finish a rolling update by raising the cluster version.
+ */
 record VersionResource(ApiContext api, UpgradeService upgradeService, Supplier<Optional<String>> clusterId)
         implements Resource {
 

@@ -20,13 +20,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sees each second which builds the nodes run. While this node leads the journal, it gives the
- * cluster its next version when all have understood that for long enough.
+ * Upgrades the cluster version, which determines the features and data formats that nodes may use.
+ * The Raft leader upgrades it automatically once all nodes have supported a newer version for a
+ * configured time. The delay lets operators roll back an update.
  */
 final class VersionUpgrader implements UpgradeService {
     private static final Logger LOG = LoggerFactory.getLogger(VersionUpgrader.class);
 
-    /** How long nodes must have been up where no VM makes anybody want to go back. */
+    /** The upgrade delay for a cluster without VMs, which needs no time for a rollback. */
     private static final Duration EMPTY_CLUSTER_DELAY = Duration.ofSeconds(2);
 
     private final NodeVersions nodeVersions;
@@ -38,13 +39,15 @@ final class VersionUpgrader implements UpgradeService {
     private final IntConsumer recordMinVersion;
 
     private volatile VersionUpgradeTimer timer = VersionUpgradeTimer.NOT_STARTED;
-    private int recordedVersion = ClusterVersion.FIRST; // Of the looks' thread only.
+    private int recordedVersion = ClusterVersion.FIRST; // Accessed only by the polling thread.
 
     /**
-     * @param upgradeDelay how long all nodes must have been up with the next version
-     * @param hasVms whether the cluster has VMs. One that is new has none
-     * @param livenessPort the port of the other nodes' lifelines
-     * @param recordMinVersion notes in this node's data folder that builds without this version are too old
+     * Creates the upgrader.
+     * @param upgradeDelay how long all nodes must be up and support the next version before the
+     * automatic upgrade
+     * @param livenessPort the port on which the other nodes receive the {@link VersionAnnouncement}
+     * @param recordMinVersion writes a cluster version to this node's data directory; from then on,
+     * only builds that support this version may use the directory
      */
     VersionUpgrader(
             NodeVersions nodeVersions,
@@ -86,11 +89,15 @@ final class VersionUpgrader implements UpgradeService {
         return hasVms.getAsBoolean() ? upgradeDelay : EMPTY_CLUSTER_DELAY;
     }
 
-    /** All nodes remember it first: one that goes back from here on would not start. */
+    /**
+     * Upgrades the cluster version. Every node first records the target version on disk, so that an
+     * older build refuses to start there.
+     */
     private Reply<UpgradeStatus> upgradeTo(int target) {
         try {
             Handlers.await(Handlers.offload("remember-version", () -> recordOnAllNodes(target)));
-            // The journal takes one step at a time.
+            // Commit each intermediate version, because the cluster log accepts only increments of
+            // one.
             for (int next = Math.min(target, journal.version() + 1); next <= target; next++) {
                 Handlers.await(journal.upgradeVersion(next));
             }

@@ -7,11 +7,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * {@link UpgradeStatus} as JSON.
- *
- * @param next null: the cluster has the newest version that this node knows
- * @param supportedSince null: not all nodes are up with the next one
- * @param upgradeAt when the cluster gets the next one by itself; null: that is not known yet
+ * The JSON form of {@link UpgradeStatus}.
+ * @param next the next cluster version; empty if this node supports no newer version
+ * @param supportedSince empty unless all nodes are up and support the next version
+ * @param upgradeAt when the cluster will upgrade automatically; empty if not yet known
  */
 record VersionView(
         int version,
@@ -21,8 +20,10 @@ record VersionView(
         List<Node> nodes,
         Optional<String> clusterId) {
     /**
-     * @param release null: the node is away, or its release does not tell
-     * @param supportedVersions the cluster versions that it understands; none: it is away
+     * A node's version.
+     * @param release empty if the node is unreachable or does not report its release
+     * @param supportedVersions the cluster versions that the node supports; empty if the node is
+     * unreachable
      */
     record Node(String name, Optional<String> release, @WireName("speaks") List<Integer> supportedVersions) {
         static Node of(UpgradeStatus.Node node) {

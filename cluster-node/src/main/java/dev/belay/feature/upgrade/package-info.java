@@ -1,4 +1,4 @@
-/** Raises the cluster version, and deletes unused Belay versions. */
+/** Upgrades the cluster version, and deletes unused Belay installations. */
 @NullMarked
 package dev.belay.feature.upgrade;
 

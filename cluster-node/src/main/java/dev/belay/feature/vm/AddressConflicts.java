@@ -6,7 +6,7 @@ import dev.belay.model.VmSpec;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Warns about addresses and UUIDs that a new VM shares with another one. */
+/** Warns about addresses and UUIDs that a new VM shares with another VM. */
 public final class AddressConflicts {
     private AddressConflicts() {}
 
@@ -48,7 +48,10 @@ public final class AddressConflicts {
                 .map(address -> "the address " + address);
     }
 
-    /** Lists the NICs, and the first one again with the address that cloud-init gives it. */
+    /**
+     * Returns the VM's NICs, plus a copy of the first NIC. The copy carries the cloud-init address,
+     * so that this address is checked too.
+     */
     private static Stream<NicSpec> nics(VmSpec spec) {
         return Stream.concat(
                 spec.nics().stream(),

@@ -18,23 +18,30 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.apache.pekko.stream.javadsl.Source;
 
-/** Protects backups from removal until a VM in the cluster log refers to them (safety.md 33). */
+/**
+ * Pins backups while VMs are being created or restored from them. A pin is an expiring lock that
+ * prevents the removal of a backup. It is needed until the cluster log records that a VM uses the
+ * backup (safety.md 33).
+ */
 public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwaiter replyAwaiter) {
     public BackupPins(ApiContext api) {
         this(api.reader(), api.entities(), api.replyAwaiter());
     }
 
-    /** Takes or renews a pin. Does nothing until the cluster version has pins. */
+    /**
+     * Takes or renews a pin. This method does nothing if the cluster version is too old to support
+     * pins.
+     */
     public void pin(String id, String directory) {
         request(new BackupLocks.LockBackup(id, directory, false));
     }
 
-    /** Never fails, because a pin that stays behind expires. */
+    /** Releases a pin. Failures are ignored, because a leftover pin expires. */
     public void unpin(String id) {
         try {
             request(new BackupLocks.UnlockBackup(id));
         } catch (ProblemException _) {
-            // Left to expire.
+            // The pin will expire.
         }
     }
 
@@ -50,7 +57,10 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
                 ReplyAwaiter.asConflict(VmResource.NOTHING_CHANGED, "Try again, or choose another backup."));
     }
 
-    /** Pins the backups that these VMs start from, while {@code commit} checks and stores them. */
+    /**
+     * Runs {@code commit}, which validates and stores the VMs. The VMs' source backups stay pinned
+     * during the call.
+     */
     <T> T withPinned(List<VmSpec> specs, Supplier<T> commit) {
         var work = commit;
         for (var directory :
@@ -82,7 +92,10 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
         }
     }
 
-    /** Pins a backup before an operation starts, and until its progress stream ends. */
+    /**
+     * Pins a backup before an operation starts, and keeps the pin until the operation's progress
+     * stream ends.
+     */
     public Source<ProgressLine, ?> pinWhileStreaming(String directory, Supplier<Source<ProgressLine, ?>> startOperation) {
         var id = UUID.randomUUID().toString();
         try {

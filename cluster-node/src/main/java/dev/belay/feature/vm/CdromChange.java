@@ -12,9 +12,8 @@ import java.util.stream.Collectors;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /**
- * What somebody wants in one of a VM's CD drives.
- *
- * @param image empty: nothing
+ * A request to change the ISO in one of a VM's CD drives.
+ * @param image the ISO to insert, or empty to eject
  */
 record CdromChange(String drive, Optional<String> image) {
     static CdromChange read(String drive, HttpEntity.Strict body) {
@@ -31,7 +30,6 @@ record CdromChange(String drive, Optional<String> image) {
                                                 SpecReader.PATH_FORMAT_DESCRIPTION))));
     }
 
-    /** The VM with that medium. */
     VmSpec applyTo(VmSpec spec) {
         if (spec.cdroms().stream().noneMatch(cdrom -> cdrom.name().equals(drive))) {
             throw new ProblemException(

@@ -7,18 +7,18 @@ import java.util.Comparator;
 import java.util.Map;
 import java.util.Optional;
 
-/** Finds what a VM's guest last wrote to its console, on whichever server that is. */
+/** Selects a VM's most recent console log. Every server that has run the VM may hold a log. */
 final class ConsoleSelection {
-    /**
-     * What a guest wrote last to its console.
-     *
-     * @param server the one that has this text
-     */
+    /** A guest's latest console output, and the server that holds it. */
     record Console(ServerName server, String text) {}
 
     private ConsoleSelection() {}
 
-    /** Of two that run it the first is heard; a second one may have written nothing yet. */
+    /**
+     * Returns the log from the primary (the server that runs the VM), or else the log of the most
+     * recently started instance. A standby instance is newer than the primary's, but its log may
+     * still be empty.
+     */
     static Optional<Console> newest(Map<ServerName, ConsoleLog> logsByServer, Optional<ServerName> primary) {
         return logsByServer.entrySet().stream()
                 .max(

@@ -15,11 +15,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * One server's file of a mirrored disk.
- *
- * @param complete false: half a copy, or its newest bytes lie beside it
- * @param newest whether no other server has newer bytes of it; null when that is not known
- * @param removable whether no VM has it or may need it, so that it can be removed
+ * One server's copy of a mirrored disk, as the API shows it.
+ * @param complete false if the copy is partial, or if its latest writes are still in separate
+ * overlay files
+ * @param newest whether no other server has a more recent copy; empty if unknown
+ * @param removable whether the file can be removed, because no VM uses it or may need it
  */
 public record DiskFileView(
         ServerName server,
@@ -35,7 +35,9 @@ public record DiskFileView(
         String explanation) {
 
     /**
-     * @param state of the VM of that name; empty: not known now
+     * Returns the view of a file.
+     * @param state the state of the VM under whose name the file is stored, or empty if that state
+     * is unavailable
      */
     static DiskFileView of(ServerName server, DiskFile file, Optional<VmState> state) {
         return state.map(vmState -> of(server, file, vmState))
@@ -48,7 +50,10 @@ public record DiskFileView(
                                 "Cannot determine whether a VM needs this disk"));
     }
 
-    /** A file that a VM of another name goes on with as soon as it starts. */
+    /**
+     * Returns the view of an orphaned file that is reserved for another VM. That VM takes over the
+     * file at its next start.
+     */
     static DiskFileView reservedFor(ServerName server, DiskFile file, VmName inheritingVm) {
         return view(
                 server,
@@ -97,15 +102,18 @@ public record DiskFileView(
     }
 
     /**
-     * Whether the file is this VM's own. It may be so even if it was set aside: then the VM is its
-     * heir.
+     * Returns whether the file belongs to this VM, and not to an earlier VM of the same name. A
+     * file that was moved aside belongs to this VM if the VM has inherited it.
      */
     private static boolean isOwnedBy(Present present, DiskFile file) {
         var history = present.vm().diskHistory();
         return file.firstEpoch().map(history::owns).orElse(!file.movedAside() && history.hasRun());
     }
 
-    /** Until the VM has run, its backup may still turn out to be lost (safety.md 29). */
+    /**
+     * Returns whether the file is kept as a fallback after a revert or restore. The old file is
+     * needed until the VM has run, because the backup may turn out to be missing (safety.md 29).
+     */
     private static boolean isFallback(Vm vm, DiskFile file) {
         return !vm.diskHistory().hasRun()
                 && !BackupSources.candidateDirectories(vm.spec()).isEmpty()

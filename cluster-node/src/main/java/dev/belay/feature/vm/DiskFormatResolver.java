@@ -15,15 +15,14 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Fixes the formats of files for which nobody gave one, before the VM is made. If they were guessed
- * at each start, a guest could change how its raw disk is read by what it writes there.
+ * Determines unspecified disk formats once, before the VM is created. If a format were probed at
+ * each start, a guest could change how its raw disk is interpreted by writing an image header to
+ * it.
  */
 final class DiskFormatResolver {
     private DiskFormatResolver() {}
 
-    /**
-     * @param reports what each server has found
-     */
+    /** Returns the specification with missing formats filled in from the servers' reports. */
     static VmSpec resolve(VmSpec spec, Map<ServerName, EligibilityReport> reports) {
         var errors = new ArrayList<FieldError>();
         var disks = new ArrayList<DiskSpec>();

@@ -11,16 +11,21 @@ import dev.belay.entity.Reply;
 import dev.belay.model.RunRight;
 import java.time.Instant;
 
-/** Tells a VM's entity about a {@link DiskJob}, so that planned changes wait for it. */
+/**
+ * Records a running {@link DiskJob}, such as a backup, in the VM's state. Planned changes to the VM
+ * then wait for the job.
+ */
 public record DiskJobRecorder(ClusterReader reader, EntityRequests entities) {
     private static final int MIN_CLUSTER_VERSION = 4;
 
-    /** The guest's file systems may be frozen meanwhile. */
+    /** Kept short, because the guest's file systems may be frozen during the wait. */
     private static final Duration RECORD_TIMEOUT = Duration.ofSeconds(2);
 
     /**
-     * Passes on a server's answer once its job is recorded. If that fails, the job still runs, and
-     * reports it if a change ends it.
+     * Records the job if {@code startReply} reports success, and returns that reply unchanged. If
+     * recording fails, the job keeps running, but a change to the VM may abort it. The job then
+     * reports an error.
+     * @param runRight identifies the VM instance on which the job runs
      */
     public <T> Reply<T> recordIfStarted(Reply<T> startReply, DiskJob.Kind kind, RunRight runRight) {
         if (!(startReply instanceof Reply.Done) || reader.versionRefusal(MIN_CLUSTER_VERSION).isPresent()) {
@@ -33,7 +38,7 @@ public record DiskJobRecorder(ClusterReader reader, EntityRequests entities) {
                     entities.request(runRight.vm(), request, new RequestAudited(now, "Belay", "", "", "HoldDisks")),
                     RECORD_TIMEOUT);
         } catch (RuntimeException _) {
-            // The job runs without the hold.
+            // The job continues without being recorded.
         }
         return startReply;
     }

@@ -17,18 +17,25 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
 
-/** Checks a resize or revert with the servers first, since neither can be taken back. */
+/**
+ * Checks with the servers that a disk resize or revert can succeed, because neither can be canceled
+ * once it is committed.
+ */
 record DiskPreflight(VmCreationHandler creationHandler) {
     private static final int MIN_CLUSTER_VERSION = 3;
 
-    /** Fails while a backup runs: it would be aborted, or might prune what the request needs. */
+    /**
+     * Returns each server's storage status, or fails if a backup is running. A resize or revert
+     * would abort the backup, and the backup might prune data that a revert needs.
+     */
     Map<ServerName, ServerQueryHandler.StorageStatusResponse> requireIdle(VmName vm) {
         creationHandler.reader()
                 .versionRefusal(MIN_CLUSTER_VERSION)
                 .ifPresent(reason -> {
                     throw conflict(reason, "Finish the update first, or stop the VM.");
                 });
-        // Backups run where the copies are. A server that is down must not block a revert.
+        // Backups run on the servers with up-to-date disk copies. A server that is down must not
+        // block a revert.
         var requiredServers =
                 creationHandler.reader().vms().stream()
                         .map(VmState.Present::vm)
@@ -53,7 +60,7 @@ record DiskPreflight(VmCreationHandler creationHandler) {
         return statuses;
     }
 
-    /** Each server with an up-to-date copy has to be able to hold the larger disks. */
+    /** Checks that each server with an up-to-date copy can hold the larger disks. */
     void checkResize(Vm vm, VmSpec resizedSpec) {
         var pendingReports = Handlers.start(() -> creationHandler.queries().checkEligibility(resizedSpec));
         requireIdle(resizedSpec.name());
@@ -72,7 +79,10 @@ record DiskPreflight(VmCreationHandler creationHandler) {
         }
     }
 
-    /** The restored disks have to fit next to the old ones, and a running VM has to start again. */
+    /**
+     * Checks that the restored disks fit alongside the old disks, and that some server can start
+     * the reverted VM.
+     */
     void checkRevert(VmState.Present vm, VmSpec revertedSpec, long restoredBytes) {
         var pendingReports = Handlers.start(() -> creationHandler.queries().checkEligibility(revertedSpec));
         var statuses = requireIdle(revertedSpec.name());

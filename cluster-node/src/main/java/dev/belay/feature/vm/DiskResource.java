@@ -28,12 +28,16 @@ import java.util.concurrent.CompletionStage;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
-/** {@code /disks}: the files of mirrored disks on all servers, also of VMs that were deleted. */
+/**
+ * Serves {@code /disks}, which lists and removes the files of mirrored disks. It covers all
+ * servers, and includes files left by deleted VMs.
+ */
 public record DiskResource(ApiContext api) implements Resource {
     private static final String LIST_DISKS_HINT = "List disk files: belay vm disks, or GET /api/v1/disks.";
 
     /**
-     * @param unresponsive servers that did not answer: what they have is not in the list
+     * The list of disk files.
+     * @param unresponsive the servers that did not respond, whose files are missing from the list
      */
     public record DiskListView(List<DiskFileView> disks, @WireName("silent") List<ServerName> unresponsive) {}
 
@@ -57,7 +61,7 @@ public record DiskResource(ApiContext api) implements Resource {
                         unresponsiveServers(files)));
     }
 
-    /** Removes one file, which the request names as the list does. */
+    /** Removes the file identified by the {@code server} and {@code path} query parameters. */
     HttpResponse remove(HttpRequest request) {
         var query = QueryParameters.of(request, "server", "path");
         var server = requiredParameter(query, "server");
@@ -149,8 +153,8 @@ public record DiskResource(ApiContext api) implements Resource {
     }
 
     /**
-     * The state of a VM, only if its entity told it: whoever knows less could give away what the VM
-     * needs.
+     * Returns the VM's state, or empty if the lookup failed or may be stale. A stale state could
+     * allow the removal of a file that the VM needs.
      */
     private Optional<VmState> awaitCurrentState(CompletionStage<EntityRequests.VmLookup> pendingLookup) {
         try {

@@ -19,10 +19,11 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * Whether a new VM goes on with the mirrored disks of an earlier one.
- *
- * @param lastEpoch the earlier VM's newest epoch; empty: there is only one that left any
- * @param sourceVm the earlier VM's name; empty: it is the new one's
+ * The options that let a new VM reuse the mirrored disks of a deleted VM.
+ * @param requested whether to reuse disks at all
+ * @param lastEpoch the deleted VM's last epoch (instance number), which distinguishes deleted VMs
+ * of the same name; may be empty if only one of them left disks
+ * @param sourceVm the deleted VM's name; empty if it is the same as the new VM's name
  */
 record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> sourceVm) {
     static final String DISKS_PARAMETER = "disks";
@@ -55,7 +56,10 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
         };
     }
 
-    /** The same specifications; cloud-init knows the guest whose disks they go on with. */
+    /**
+     * Returns the specifications with the deleted VM's default instance ID, so that cloud-init does
+     * not treat the guest as a new machine.
+     */
     SpecBody.Specs withCloudInitIdentity(SpecBody.Specs specs) {
         return sourceVm.map(sourceName ->
                         new SpecBody.Specs(
@@ -74,7 +78,10 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
         return new VmInput.CreateWithDisks(spec, start, lastEpoch, available);
     }
 
-    /** The disks that the user means; none where that is not clear. */
+    /**
+     * Returns the orphaned disks that these options select, or an empty list if the choice is
+     * ambiguous.
+     */
     List<OrphanedDisks> select(List<OrphanedDisks> available) {
         var candidates = available.stream().filter(orphans -> !orphans.detached()).toList();
         return lastEpoch.map(epoch -> candidates.stream().filter(orphans -> orphans.lastEpoch().equals(epoch)).toList())
@@ -82,9 +89,8 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
     }
 
     /**
-     * What a deleted VM left and is still there.
-     *
-     * @param files on the servers that answer
+     * Returns the deleted VM's disks, except for those whose files are known to have been removed.
+     * @param files the disk files of each server that responded
      */
     static VmInput.AvailableDisks findAvailable(VmName vm, VmState state, Map<ServerName, List<DiskFile>> files) {
         return switch (state) {
@@ -104,8 +110,8 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
     }
 
     /**
-     * Whether files of these disks are still there, as somebody may have removed them. If a server
-     * that had the newest does not answer, nobody knows, and they count as there.
+     * Returns false only if the files are known to have been removed. If a server with an
+     * up-to-date copy did not respond, its files are assumed to exist.
      */
     private static boolean mayStillExist(
             VmName vm, OrphanedDisks orphans, Map<ServerName, List<DiskFile>> files) {
@@ -116,7 +122,9 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
                         .anyMatch(file -> DiskFileView.containsFile(orphans, file));
     }
 
-    /** Tells which old disks a new VM did not go on with, and how it could. */
+    /**
+     * Returns a warning if a new VM does not reuse the disks of an earlier VM with the same name.
+     */
     static Optional<String> unusedDisksWarning(VmState state, Map<ServerName, List<DiskFile>> files) {
         return state instanceof VmState.Present present
                         && !present.vm().spec().mirroredDiskIndexes().isEmpty()

@@ -15,13 +15,17 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Finds disks that began as an image and now get a size in its place. Only their files tell how
- * large they are; with a smaller size a second copy would never be whole.
+ * Prevents a disk from shrinking when a new specification drops the disk's source image and gives a
+ * size instead. Only the disk files reveal the actual size. If the specified size were smaller, the
+ * disk could not be fully copied to another server.
  */
 final class DroppedImageCheck {
     private DroppedImageCheck() {}
 
-    /** All disks that a new specification may go on with. */
+    /**
+     * Returns the VM's attached and detached mirrored disks. A new specification may reuse any of
+     * them, so the attached disks are also represented as {@link OrphanedDisks}.
+     */
     static List<OrphanedDisks> reusableDisks(Vm vm) {
         var attachedDisks =
                 new OrphanedDisks(
@@ -48,7 +52,8 @@ final class DroppedImageCheck {
     }
 
     /**
-     * @param vm the one under whose name the files are
+     * Throws if the specification replaces a disk's image with a size below the disk's actual size.
+     * @param vm the VM under whose name the files are stored
      */
     static void refuseShrinking(
             VmSpec desiredSpec, VmName vm, List<OrphanedDisks> existingDisks, Map<ServerName, List<DiskFile>> files) {

@@ -13,10 +13,9 @@ import java.util.stream.Stream;
 
 /**
  * The report of one failover, as a timeline.
- *
- * @param number 0 of a planned move, see {@code planned}
- * @param startedAt when the first sign was seen
- * @param totalMs from then to the VM running again; null until then
+ * @param number the failover's sequence number, or 0 for a planned migration
+ * @param startedAt when the first symptom was observed
+ * @param totalMs the time from the first symptom until the VM ran again; empty until then
  */
 public record FailoverView(
         int number,
@@ -30,14 +29,15 @@ public record FailoverView(
         boolean planned) {
 
     /**
-     * @param afterMs since the first sign. Wall clocks of several nodes: good for reading, no proof
-     *     of order
-     * @param tookMs null when it has no duration
+     * A step in the timeline.
+     * @param afterMs the time since the first symptom. It is based on the wall clocks of different
+     * nodes, so it does not prove the order of steps.
+     * @param tookMs empty if the step has no duration
      */
     public record StepView(
             Instant at, long afterMs, @WireName("where") String node, @WireName("what") String description, Optional<Long> tookMs) {}
 
-    /** The VM's failovers, the newest last, and after them the one in progress. */
+    /** Returns the VM's completed failovers, oldest first, followed by any failover in progress. */
     static List<FailoverView> listFor(Vm vm) {
         return Stream.concat(vm.reports().stream(), vm.failover().stream())
                 .map(FailoverView::of)

@@ -26,10 +26,11 @@ import org.apache.pekko.stream.javadsl.Source;
 import org.apache.pekko.util.ByteString;
 
 /**
- * A guest's screen and console: what people use before it has a network, or when that is broken.
+ * Serves a guest's screen, serial console, screenshots and IP addresses. The screen and console
+ * work even when the guest has no working network.
  */
 record GuestResource(ApiContext api) implements Resource {
-    /** What viewers in browsers call a stream of bytes, if they call it anything. */
+    /** The WebSocket subprotocol for a raw byte stream. Some browser-based viewers request it. */
     private static final String SUBPROTOCOL = "binary";
 
     @Override
@@ -92,7 +93,10 @@ record GuestResource(ApiContext api) implements Resource {
                 : upgrade.handleMessagesWith(flow);
     }
 
-    /** A message may come in parts, and a program may send what people type as text. */
+    /**
+     * Returns the payload as a stream, because a message may be fragmented. Clients may send
+     * keystrokes as text messages.
+     */
     private static Source<ByteString, NotUsed> toBytes(Message message) {
         return message.isText()
                 ? message.asTextMessage()

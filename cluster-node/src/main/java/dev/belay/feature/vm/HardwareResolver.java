@@ -21,12 +21,18 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 
-/** Chooses the virtual hardware that a request leaves open. */
+/**
+ * Chooses values for the virtual hardware settings that are missing from a request or set to
+ * automatic.
+ */
 record HardwareResolver(ClusterReader reader) {
     private static final int HARDWARE_MIN_CLUSTER_VERSION = 3;
     private static final int SLOTS_MIN_CLUSTER_VERSION = 4;
 
-    /** During an update, a new VM gets only what older nodes know. */
+    /**
+     * Resolves the hardware of a new VM. During a rolling update, the defaults include only
+     * hardware that older nodes support.
+     */
     VmSpec forNewVm(VmSpec spec) {
         var generated = generateAutomaticValues(spec, Hardware.LEGACY.withCpu(commonCpuLevel(spec)));
         boolean isWindows = spec.guestOs() == GuestOs.WINDOWS;
@@ -40,7 +46,8 @@ record HardwareResolver(ClusterReader reader) {
                         : generated.withRng(Optional.of(true))
                                 .withTpm(Optional.of(needsTpm))
                                 .withGenerationId(generated.generationId().filter(_ -> isWindows));
-        // An ID in the request comes from a backup or another VM, and must not be used again.
+        // A generation ID in the request comes from a backup or another VM. It must not be reused,
+        // so a new ID is generated.
         var requested =
                 spec.hardware()
                         .withGenerationId(
@@ -50,7 +57,10 @@ record HardwareResolver(ClusterReader reader) {
         return applyAndValidate(spec, requested.resolve(defaults, generated), VmSpec.of(spec.name(), 0));
     }
 
-    /** Returns the request for a VM that {@code vm show} or a backup describes. */
+    /**
+     * Turns the specification of an existing VM into a request to create a copy. The input comes
+     * from {@code vm show} or a backup.
+     */
     VmSpec forCopy(VmSpec spec) {
         return BootOrder.withoutDetached(spec)
                 .withHardware(
@@ -74,7 +84,10 @@ record HardwareResolver(ClusterReader reader) {
         return spec;
     }
 
-    /** During an update, such a specification cannot even be sent to a server for checking. */
+    /**
+     * Rejects device slots, a boot order and CPU flags until all nodes support them. Before then,
+     * such a specification cannot even be sent to a server for validation.
+     */
     void requireSupported(VmSpec spec) {
         if (spec.slots().isEmpty()
                 && spec.bootOrder().isEmpty()
@@ -99,7 +112,10 @@ record HardwareResolver(ClusterReader reader) {
         return requireValidDevices(withDevicesOf(desiredSpec.withResolvedHardware(hardware), currentSpec), currentSpec);
     }
 
-    /** The flags depend on the CPU model, which comes from {@code base} if the request omits it. */
+    /**
+     * Generates the values for automatic settings. The CPU flags depend on the CPU model, which
+     * comes from {@code base} if the request omits it.
+     */
     private Hardware generateAutomaticValues(VmSpec spec, Hardware base) {
         var generated =
                 Hardware.LEGACY

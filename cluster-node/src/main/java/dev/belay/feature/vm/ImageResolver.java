@@ -19,8 +19,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Finds the images of the cluster that a specification names. The VM keeps their sums, so that each
- * server begins its disks as the same bytes.
+ * Resolves the image names in a VM specification. Each name becomes a reference that includes the
+ * image's checksum, so that every server creates the VM's disks from identical data.
  */
 record ImageResolver(Images images) {
     static ImageResolver of(ClusterReader reader) {
@@ -28,10 +28,9 @@ record ImageResolver(Images images) {
     }
 
     /**
-     * The same specification with the images that it names.
-     *
-     * @param currentSpec the VM as it is, which keeps its images whatever has their names by now; empty: it
-     *     is new
+     * Returns the specification with its image names resolved.
+     * @param currentSpec the VM's current specification, or empty for a new VM. An existing VM
+     * keeps its images even if their names have since been reassigned.
      */
     VmSpec resolve(VmSpec desiredSpec, Optional<VmSpec> currentSpec) {
         var errors = new ArrayList<FieldError>();

@@ -8,7 +8,10 @@ import dev.belay.model.VmSpec;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** Tells who creates a VM again whether it is there as described, or another one. */
+/**
+ * Builds the error for creating a VM whose name is taken. The error states whether the existing VM
+ * matches the requested specification.
+ */
 final class NameTakenProblem {
     private NameTakenProblem() {}
 

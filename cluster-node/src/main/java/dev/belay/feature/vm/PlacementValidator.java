@@ -22,13 +22,13 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Whether there is a server for a VM that somebody wants to create. One that is only full counts:
- * the VM waits for room. For a server that does not exist it would wait for ever.
+ * Checks that at least one server could run a new VM, because the VM would otherwise wait forever.
+ * A server that is currently full is still eligible, because the VM can wait for free capacity.
  */
 record PlacementValidator(ClusterReader reader) {
     /**
-     * Refuses a placement that names unknown servers, as nobody should wait for a misspelt one. New
-     * ones can be added to the cluster's configuration first.
+     * Rejects a placement that refers to unknown servers, so that a VM never waits because of a
+     * typo. A new server must be added to the cluster's configuration first.
      */
     void refuseUnknownServers(VmSpec spec) {
         var knownServers =
@@ -59,12 +59,10 @@ record PlacementValidator(ClusterReader reader) {
                 .toList();
     }
 
-    /**
-     * @param reports what each server that answered has against the VM
-     */
+    /** Throws if none of the servers that sent a report can run the VM. */
     void requireEligibleServer(VmSpec spec, Map<ServerName, EligibilityReport> reports) {
         var obstaclesByServer = obstacles(spec, reports);
-        // No server answers: nobody knows of an obstacle, and the VM waits for its first server.
+        // If no server responded, no obstacle is known, and the VM waits for a server to come up.
         if (obstaclesByServer.isEmpty() || obstaclesByServer.values().stream().anyMatch(List::isEmpty)) {
             return;
         }
@@ -83,7 +81,10 @@ record PlacementValidator(ClusterReader reader) {
                         Map.of("servers", obstaclesByServer)));
     }
 
-    /** Tells what will harm the VM on servers that it may run on, with their names. */
+    /**
+     * Returns the warnings from the eligible servers. Each warning starts with the names of the
+     * servers that reported it.
+     */
     static List<String> warnings(VmSpec spec, Map<ServerName, EligibilityReport> reports) {
         var warningsByServer = new TreeMap<String, List<String>>();
         reports.forEach((server, report) -> {
@@ -96,7 +97,7 @@ record PlacementValidator(ClusterReader reader) {
         return groupByMessage(warningsByServer);
     }
 
-    /** Says in one sentence what is the same for several servers. */
+    /** Formats the messages, combining servers whose messages are identical. */
     private static List<String> groupByMessage(Map<String, List<String>> messagesByServer) {
         var serversByMessages = new LinkedHashMap<List<String>, List<String>>();
         messagesByServer.forEach(

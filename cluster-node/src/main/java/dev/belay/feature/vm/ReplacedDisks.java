@@ -16,11 +16,16 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** Checks and explains the disks that a revert has set aside. */
+/**
+ * Checks and warnings that concern a VM's old disks after a revert to a snapshot or backup has
+ * replaced them.
+ */
 final class ReplacedDisks {
     private ReplacedDisks() {}
 
-    /** Returns the disks that the VM had before its revert, or fails with a problem. */
+    /**
+     * Returns the disks that the VM had before its revert, or throws if there is no revert to undo.
+     */
     static OrphanedDisks of(Vm vm, Optional<Vm> vmBeforeRevert) {
         var name = vm.spec().name();
         return vmBeforeRevert.flatMap(previous ->
@@ -36,7 +41,7 @@ final class ReplacedDisks {
                                 "List its disk files: belay vm disks " + name));
     }
 
-    /** Fails unless a server that is up has an up-to-date file of each disk. */
+    /** Throws unless at least one reachable server has up-to-date files for all of the disks. */
     static void requireFiles(VmName vm, OrphanedDisks disks, Map<ServerName, List<DiskFile>> files) {
         for (var server : disks.upToDateServers()) {
             long foundCount =
@@ -66,7 +71,10 @@ final class ReplacedDisks {
                                 .formatted(String.join(", ", detached), currentSpec.name()));
     }
 
-    /** Warns of each added disk that starts empty although an older disk had its name. */
+    /**
+     * Adds a warning for each new disk that reuses the name of an older disk but does not get that
+     * disk's data.
+     */
     static VmCreationHandler.ValidatedSpec withReusedNameWarnings(Vm vm, VmCreationHandler.ValidatedSpec validated) {
         var changedSpec = validated.spec();
         var warnings = new ArrayList<>(validated.warnings());

@@ -7,11 +7,12 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Checks VMs one at a time, and asks again if a server answers late. A server that has just copied
- * large disks is slow, and failing then would discard hours of work.
+ * Runs checks one at a time, and retries a check if a server times out. A server responds slowly
+ * just after it has copied large disks. Failing the request at that point would discard hours of
+ * copying.
  */
 final class SequentialChecks {
-    /** Each attempt that fails has already waited for some seconds. */
+    /** No backoff is needed, because each failed attempt has already waited several seconds. */
     private static final int MAX_ATTEMPTS = 40;
 
     private SequentialChecks() {}

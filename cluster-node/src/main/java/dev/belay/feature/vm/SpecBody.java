@@ -16,7 +16,9 @@ final class SpecBody {
     private SpecBody() {}
 
     /**
-     * @param isBatch whether they came as several documents or as a list; the answer is a list then
+     * The specifications in a request body.
+     * @param isBatch whether the body was a list or had multiple documents, in which case the
+     * response is a list
      */
     record Specs(List<VmSpec> specs, boolean isBatch) {}
 
@@ -32,8 +34,9 @@ final class SpecBody {
     }
 
     /**
-     * Like {@link #parse}. A specification with every field was written by Belay, for a backup or
-     * {@code vm show}, and describes an existing VM. That must not get the hardware of a new one.
+     * Parses the specifications of VMs to create. If a specification sets every field, it is
+     * assumed to come from a backup or from {@code vm show}. It then describes an existing VM, so
+     * the hardware defaults for new VMs must not apply.
      */
     static Specs parseForCreation(HttpEntity.Strict body, HardwareResolver hardwareResolver) {
         var parsed = parse(body);
@@ -53,7 +56,7 @@ final class SpecBody {
         return new Specs(resolved, parsed.isBatch());
     }
 
-    /** Whether one of the specifications in the body has a value for that field. */
+    /** Returns whether any specification in the body sets the field. */
     static boolean hasField(HttpEntity.Strict body, String field) {
         return SpecParser.vmObjects(
                         RequestBody.text(body, EXPECTED_CONTENT), RequestBody.syntax(body.getContentType()))

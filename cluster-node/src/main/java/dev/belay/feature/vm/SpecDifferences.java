@@ -11,14 +11,13 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Finds in what a VM that exists differs from a specification. */
+/** Compares an existing VM's specification with a requested specification. */
 final class SpecDifferences {
     private SpecDifferences() {}
 
     /**
-     * @param field as in a specification
-     * @param actual what the VM has; null: nothing
-     * @param requested what the specification says; null: nothing
+     * A field whose values differ. A JSON null means that the field is not set.
+     * @param field the field's path in the specification, such as {@code disks[0].format}
      */
     record Difference(String field, @WireName("is") JsonNode actual, @WireName("wished") JsonNode requested) {
         String describe() {
@@ -38,7 +37,9 @@ final class SpecDifferences {
         return differences;
     }
 
-    /** Takes what the specification leaves open from the VM: it was chosen when that was made. */
+    /**
+     * Fills in omitted settings with the values that were chosen when the existing VM was created.
+     */
     private static VmSpec fillDefaults(VmSpec requested, VmSpec existing) {
         var resolved =
                 requested.withResolvedHardware(requested.hardware().resolve(existing.hardware(), existing.hardware()));

@@ -22,9 +22,11 @@ import java.util.stream.Collectors;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /**
- * Single things of a VM's specification that change; the others stay.
- *
- * @param diskSizes new sizes in MiB, by the disks' names
+ * A partial update of a VM's specification. Omitted fields keep their values.
+ * @param diskSizes the new sizes in MiB, by disk name
+ * @param secureBoot2023 whether to add Microsoft's 2023 Secure Boot certificates if they are
+ * missing
+ * @param labelUpdate applies the new description, tags, start order and anti-affinity group
  */
 record SpecPatch(
         Optional<Integer> cpus,

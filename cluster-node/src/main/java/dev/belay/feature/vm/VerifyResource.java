@@ -26,7 +26,10 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
 
-/** {@code /vms/{name}/verify}: compares a running VM's disk copies, and streams the progress. */
+/**
+ * Serves {@code /vms/{name}/verify}, which compares the copies of a running VM's disks on its
+ * primary and secondary server. The response streams the progress.
+ */
 record VerifyResource(ApiContext api) implements Resource {
     private static final int MIN_CLUSTER_VERSION = 3;
 
@@ -66,7 +69,10 @@ record VerifyResource(ApiContext api) implements Resource {
         return mergeStreams(secondaryStream, jobRecorder.recordIfStarted(startOnServer(primary, repair), DiskJob.Kind.VERIFICATION, primary));
     }
 
-    /** The peer's stream is empty, but stays open until somebody reads it. */
+    /**
+     * Merges the secondary's stream into the primary's progress stream. The secondary sends
+     * nothing, but its stream stays open until it is consumed.
+     */
     private static Reply<Source<ProgressLine, ?>> mergeStreams(
             Source<ProgressLine, ?> secondaryStream, Reply<Source<ProgressLine, ?>> startReply) {
         return startReply.map(progress -> progress.merge(secondaryStream));
@@ -82,7 +88,10 @@ record VerifyResource(ApiContext api) implements Resource {
         return reply.map(ProgressChannel::decode);
     }
 
-    /** The usual message for a timeout would point to the quorum. */
+    /**
+     * Waits for a server's reply, and reports a timeout as a failure of that server. The default
+     * timeout message would wrongly suggest a loss of quorum.
+     */
     static <T> T awaitServerReply(RunRight runRight, CompletionStage<T> reply) {
         var timeoutProblem =
                 new Problem(

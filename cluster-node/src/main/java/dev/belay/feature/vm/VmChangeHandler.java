@@ -27,14 +27,19 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives a VM that exists another specification. What changes is examined as that of a new VM is.
+ * Changes the specification of an existing VM. The change is validated in the same way as a new VM.
  */
 record VmChangeHandler(VmCreationHandler creationHandler) {
     /**
-     * @param hasLevel whether the body names one: otherwise the VM keeps its own
+     * A parsed request body.
+     * @param hasLevel whether the body specifies a protection level; if not, the VM keeps its
+     * current level
      */
     record ChangeRequest(VmSpec spec, boolean hasLevel) {
-        /** The new specification. What the body leaves open stays as it is. */
+        /**
+         * Returns the new specification. Some omitted settings, such as disk formats, keep their
+         * current values.
+         */
         VmSpec applyTo(VmSpec current) {
             var disks =
                     spec.disks().stream()
@@ -119,7 +124,10 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
                         .withWarnings(withAllWarnings.warnings()));
     }
 
-    /** A medium is put in at once, so the server that runs the VM has to have it. */
+    /**
+     * Checks that the server running the VM has each new ISO, because ISOs are inserted
+     * immediately.
+     */
     private void requireIsos(Present vm, VmSpec spec) {
         var newIsos =
                 spec.cdroms().stream()
@@ -152,7 +160,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
         }
     }
 
-    /** The VM as it is, but without the media that are taken out: no server needs those. */
+    /** Returns the current specification without the ISOs that the change ejects. */
     private static VmSpec withoutEjectedIsos(VmSpec current, VmSpec desired) {
         return current.withCdroms(
                 current.cdroms().stream()
@@ -164,8 +172,8 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
     }
 
     /**
-     * Examines the new specification, unless only such things change as no server has to be able to
-     * do. So a VM that nobody could create any more can still change those.
+     * Validates the new specification if the change affects what the VM requires of a server. Other
+     * changes skip validation, so they remain possible for a VM that would no longer pass it.
      */
     private VmCreationHandler.ValidatedSpec validateIfNeeded(Vm vm, VmSpec desired) {
         var current = vm.spec();
@@ -184,8 +192,8 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
     }
 
     /**
-     * Leaves out the images that the VM has and no longer needs, so that it can be changed when
-     * they are gone.
+     * Omits the source images of disks that are already initialized, so that the VM can still be
+     * changed after those images are deleted.
      */
     private static VmSpec withoutUnneededImages(Vm vm, VmSpec desired) {
         var initializedDisks = new ArrayList<>(vm.spec().disks());

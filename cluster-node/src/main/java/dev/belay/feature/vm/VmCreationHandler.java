@@ -42,10 +42,10 @@ import org.apache.pekko.http.javadsl.model.Uri;
 import org.apache.pekko.http.javadsl.model.headers.Location;
 
 /**
- * Makes one VM, or several: then all or none, and none starts before all are there.
- *
- * @param maxVms how many VMs there may be; somebody who asks two nodes at the same time may get some
- *     more
+ * Creates one VM or a batch of VMs. A batch is rolled back if any creation fails, and none of its
+ * VMs starts until all of them exist.
+ * @param maxVms the cluster's VM limit; concurrent requests to different nodes may exceed it
+ * slightly
  */
 record VmCreationHandler(
         ClusterReader reader,
@@ -56,24 +56,26 @@ record VmCreationHandler(
         int maxVms,
         RequestSender sender,
         Caller caller) {
-    /** The cluster's first version whose nodes know of screens. */
     private static final int SCREEN_MIN_CLUSTER_VERSION = 2;
 
     private static final int CLOUD_NETWORK_MIN_CLUSTER_VERSION = 3;
 
     private static final int VAPIC_MIN_CLUSTER_VERSION = 3;
 
-    /** Carries a wish to a VM's entity. */
+    /** Sends a request to a VM's entity, the actor that owns the VM's state. */
     interface RequestSender {
         VmState send(VmName vm, VmInput.Request request);
     }
 
-    /** What will be done for one specification. */
+    /**
+     * The action to take for one specification: either create the VM, or keep an identical existing
+     * VM.
+     */
     sealed interface Plan {}
 
     record ValidatedSpec(VmSpec spec, List<String> warnings) implements Plan {}
 
-    /** The VM is there already, as described. */
+    /** A VM with the requested specification already exists and is left unchanged. */
     record AlreadyExists(Present vm) implements Plan {}
 
     HttpResponse create(HttpRequest request) {
@@ -130,7 +132,7 @@ record VmCreationHandler(
                 : createSingle(body.specs().getFirst(), plans.getFirst(), start, ifMissing, diskReuse);
     }
 
-    /** Checks VMs that another feature describes. */
+    /** Validates specifications one at a time, on behalf of {@link VmCreator}. */
     List<Plan> planAll(List<VmSpec> requested) {
         enforceVmLimit(requested);
         var specs = new SpecBody.Specs(requested, requested.size() > 1);
@@ -174,7 +176,6 @@ record VmCreationHandler(
         }
     }
 
-    /** In a request for several VMs, puts the VM's name before the problem. */
     private static <T> T prefixErrorWithVmName(VmSpec spec, SpecBody.Specs body, Supplier<T> work) {
         try {
             return work.get();
@@ -192,7 +193,9 @@ record VmCreationHandler(
                 : validate(withDefaultHardware(spec), batch);
     }
 
-    /** A new VM has a screen, unless its user wants none or a node is too old to know of any. */
+    /**
+     * Applies the hardware defaults for new VMs. A default is skipped until all nodes support it.
+     */
     private VmSpec withDefaultHardware(VmSpec spec) {
         boolean supportsScreens = reader.version() >= SCREEN_MIN_CLUSTER_VERSION;
         return new HardwareResolver(reader)
@@ -208,7 +211,8 @@ record VmCreationHandler(
     }
 
     /**
-     * The VM of this name, if there is one. Its entity is asked only if this node has heard of it.
+     * Returns the VM with the same name, if any. Its entity is queried only if the VM appears in
+     * this node's view.
      */
     private Optional<Present> findExisting(VmSpec spec) {
         return reader.vms().stream().noneMatch(vm -> vm.vm().spec().name().equals(spec.name()))
@@ -217,8 +221,8 @@ record VmCreationHandler(
     }
 
     /**
-     * The state of an earlier VM, only if its entity told it: whoever knows less may not know that
-     * the VM exists.
+     * Returns the VM's state as confirmed by its entity, or fails. A stale state might wrongly show
+     * that the VM does not exist.
      */
     VmState requireCurrentState(VmName name) {
         var lookup = replyAwaiter.awaitOrNotResponding(entities.lookUp(name));
@@ -241,15 +245,15 @@ record VmCreationHandler(
         throw new ProblemException(problem);
     }
 
-    /** Throws what speaks against the VM, and settles what its specification leaves open. */
+    /** Validates a specification and fills in missing disk formats. */
     ValidatedSpec validate(VmSpec spec, List<VmSpec> batch) {
         return validate(spec, spec, batch);
     }
 
     /**
-     * Examines a VM of which servers need only a part.
-     *
-     * @param specForServers the same VM without the images that it no longer reads
+     * Validates a specification and fills in missing disk formats.
+     * @param specForServers the version that is sent to the servers for checking. It omits images
+     * that the VM no longer reads.
      */
     ValidatedSpec validate(VmSpec spec, VmSpec specForServers, List<VmSpec> batch) {
         refuseConflicts(spec, batch);
@@ -295,7 +299,10 @@ record VmCreationHandler(
                 });
     }
 
-    /** A start order may name a VM that is created later, but a typo is more likely. */
+    /**
+     * Warns if the start order refers to unknown VMs. Those VMs may be created later, but a typo is
+     * more likely.
+     */
     List<String> unknownPredecessorWarnings(VmSpec spec, List<VmSpec> batch) {
         return spec.after().stream()
                 .filter(caller::canAccess)
@@ -322,8 +329,8 @@ record VmCreationHandler(
     }
 
     /**
-     * Refuses a VM that no server could run at its level. That is said once, and not for each
-     * server.
+     * Rejects a VM that no server could run at its protection level. Checking here reports the
+     * error once instead of per server.
      */
     private static void requireSupportedLevel(VmSpec spec) {
         VmLevels.unsupportedReason(spec)
@@ -333,7 +340,6 @@ record VmCreationHandler(
                 });
     }
 
-    // --- One -----------------------------------------------------------------------------------
 
     private HttpResponse createSingle(
             VmSpec requested, Plan plan, boolean start, boolean ifMissing, DiskReuse diskReuse) {
@@ -347,7 +353,8 @@ record VmCreationHandler(
             if (e.problem().code() != Code.NAME_TAKEN) {
                 throw e;
             }
-            // The name was taken meanwhile, by another client or an earlier try of this request.
+            // Another client, or an earlier attempt of this request, has taken the name since
+            // validation.
             var existing = lookUp(requested.name()).orElseThrow(() -> e);
             return Responses.json(200, execute(planForExisting(existing, requested, ifMissing), false, diskReuse));
         }
@@ -379,7 +386,10 @@ record VmCreationHandler(
         return diskReuse.createCommand(spec, start, available);
     }
 
-    /** Fails if a disk that exists would get a smaller size in place of its image. */
+    /**
+     * Fails if the specification replaces an existing disk's image with a size that would shrink
+     * the disk.
+     */
     void checkDiskSizes(VmSpec desired) {
         var existing = lookUp(desired.name());
         var existingDisks = existing.map(vm -> DroppedImageCheck.reusableDisks(vm.vm())).orElse(List.of());
@@ -389,8 +399,8 @@ record VmCreationHandler(
     }
 
     /**
-     * The new VM, with a warning about old disks that it did not go on with, if they are still
-     * there.
+     * Returns the new VM's view. It includes a warning if an earlier VM of the same name left disks
+     * that were not reused.
      */
     private VmView view(ValidatedSpec validated, VmState state) {
         var view = VmView.of(validated.spec().name(), state, reader.view());
@@ -406,7 +416,6 @@ record VmCreationHandler(
         return VmView.of(vm, reader.view(), Optional.empty(), Optional.of(true));
     }
 
-    // --- Several -------------------------------------------------------------------------------
 
     private List<VmView> createBatch(List<Plan> plans, boolean start, DiskReuse diskReuse) {
         var creations = Handlers.runAll(plans, plan -> execute(plan, false, diskReuse));
@@ -415,7 +424,8 @@ record VmCreationHandler(
         } catch (RuntimeException e) {
             throw rollBack(plans, creations, e);
         }
-        // One at a time: each placement sees the previous one, so the VMs spread over the servers.
+        // The VMs start one at a time, so that each placement accounts for the previous VMs and the
+        // load is spread over the servers.
         return plans.stream().map(plan -> startIfRequested(plan, start)).toList();
     }
 
@@ -432,8 +442,9 @@ record VmCreationHandler(
     }
 
     /**
-     * Deletes what this request has made for certain, if not all of it succeeded. Where the outcome
-     * is unknown, the VM may be somebody else's of the same name: that one is only told of.
+     * Deletes the VMs that a failed batch has definitely created. If the outcome of a creation is
+     * unknown, the VM is listed in the error but not deleted, because it may belong to another
+     * client.
      */
     private RuntimeException rollBack(
             List<Plan> plans, List<CompletableFuture<VmView>> creations, RuntimeException failure) {
@@ -460,9 +471,6 @@ record VmCreationHandler(
                 : failure;
     }
 
-    /**
-     * @param uncertainVms VMs that this request may have made, or somebody else
-     */
     private static String describeRollback(List<String> undeletedVms, List<String> uncertainVms) {
         if (undeletedVms.isEmpty() && uncertainVms.isEmpty()) {
             return " The rest of the request was rolled back.";
@@ -479,7 +487,7 @@ record VmCreationHandler(
                                 .formatted(String.join(", ", uncertainVms));
     }
 
-    /** Whether a VM may have been made although its creation failed. */
+    /** Returns whether a request may have taken effect despite this failure. */
     static boolean isOutcomeUnknown(Throwable failure) {
         return !(Failures.unwrap(failure) instanceof ProblemException e)
                 || e.problem().code() == Code.OUTCOME_UNKNOWN;

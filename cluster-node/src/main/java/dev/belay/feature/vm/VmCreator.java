@@ -9,7 +9,10 @@ import dev.belay.model.VmName;
 import dev.belay.model.VmSpec;
 import java.util.List;
 
-/** Lets other features create stopped VMs, with the same checks as the API's own route. */
+/**
+ * Lets other features create VMs without starting them. The checks are the same as for {@code POST
+ * /vms}.
+ */
 public final class VmCreator {
     private final VmCreationHandler creationHandler;
 
@@ -17,27 +20,29 @@ public final class VmCreator {
         this.creationHandler = new VmResource(api, caller).creationHandler();
     }
 
-    /** Fails with a problem if the VMs could not be created now. */
+    /**
+     * Validates the specifications without creating any VM, and throws if creation would be
+     * refused.
+     */
     public void check(List<VmSpec> specs) {
         creationHandler.planAll(specs);
     }
 
-    /** Creates all or none, and returns the warnings for each. */
+    /** Creates all of the VMs or none, and returns the warnings for each VM. */
     public List<List<String>> create(List<VmSpec> specs) {
         var views = creationHandler.createStopped(specs);
         return views.stream().map(VmView::warnings).toList();
     }
 
-    /**
-     * Fails with a problem if the VM conflicts with another one or with a limit. Asks no server.
-     */
+    /** Throws if the VM conflicts with another VM or exceeds a limit. No server is queried. */
     public void refuseConflicts(VmSpec spec) {
         creationHandler.enforceVmLimit(List.of(spec));
         creationHandler.refuseConflicts(spec, List.of());
     }
 
     /**
-     * Returns the disks of deleted VMs with this name whose files still exist, the latest first.
+     * Returns the disks left by deleted VMs with this name, newest first. Disks whose files have
+     * been removed are omitted.
      */
     public VmInput.AvailableDisks orphanedDisks(VmName vm) {
         var pendingFiles = Handlers.start(creationHandler.queries()::diskFiles);
@@ -48,7 +53,7 @@ public final class VmCreator {
         return DiskReuse.findAvailable(vm, state, Handlers.await(pendingFiles));
     }
 
-    /** Sends a request that the caller has checked. */
+    /** Sends a request to a VM. The calling code must have validated the request. */
     public VmState request(VmName vm, VmInput.Request request) {
         return creationHandler.sender().send(vm, request);
     }

@@ -32,14 +32,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 
-/** What only the servers know about VMs. The queries block, and each has a timeout. */
+/**
+ * Queries the servers for VM information that is not part of the replicated cluster state. Every
+ * query has a timeout, and all queries except {@link #open} block.
+ */
 public record VmQueries(ClusterReader reader, ServerQueries servers) {
-    /** The first cluster version whose servers report guest clocks and open streams to guests. */
+    /** The first cluster version in which servers support clock lag queries and guest streams. */
     private static final int GUEST_ACCESS_MIN_CLUSTER_VERSION = 2;
 
     private static final int TRANSFERS_MIN_CLUSTER_VERSION = 4;
 
-    /** Figures only add to an answer, so it does not wait long for them. */
+    /** Kept short, because statistics are an optional part of a response. */
     private static final Duration STATISTICS_TIMEOUT = Duration.ofMillis(500);
 
     private static final Duration CONSOLE_TIMEOUT = Duration.ofSeconds(2);
@@ -54,7 +57,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
         this(api.reader(), api.servers());
     }
 
-    /** Returns what each reachable server has against a specification. */
+    /** Returns each reachable server's report on whether it can run the specified VM. */
     Map<ServerName, EligibilityReport> checkEligibility(VmSpec spec) {
         var reachableServers = servers.reachableServers();
         var replies =
@@ -69,14 +72,14 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                                 server -> server, server -> replies.getOrDefault(server, NO_RESPONSE)));
     }
 
-    /** Returns the files of mirrored disks on each server that answers. */
+    /** Returns the files of mirrored disks on each server that responds. */
     Map<ServerName, List<DiskFile>> diskFiles() {
         var replies = Handlers.await(servers.askAll(ServerQueryHandler.ListDisks::new));
         return replies.entrySet().stream()
                 .collect(Collectors.toMap(Map.Entry::getKey, reply -> reply.getValue().files()));
     }
 
-    /** Returns why the server kept the file; empty: it is gone. */
+    /** Removes a disk file. Returns the server's reason for refusing, or empty on success. */
     Optional<String> removeDiskFile(ServerName server, DiskFile file) {
         return Handlers.await(
                         servers.<ServerQueryHandler.RemovalResult>ask(
@@ -86,7 +89,10 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                 .refusal();
     }
 
-    /** Returns what lockstep costs the VM; empty if it is not in lockstep. */
+    /**
+     * Returns the overhead of running the VM in lockstep on two servers, or empty if the VM is not
+     * in lockstep.
+     */
     Optional<LockstepStatistics> lockstepStatistics(Present vm) {
         var reply =
                 this.<ServerQueryHandler.LockstepStatisticsResponse>askLockstepPrimary(
@@ -95,7 +101,8 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     }
 
     /**
-     * Returns the time that a guest in lockstep has lost because its agent does not set the clock.
+     * Returns how far the clock of a guest in lockstep has fallen behind. The lag accumulates if
+     * the guest agent does not correct the clock.
      */
     Optional<Duration> clockLag(Present vm) {
         var spec = vm.vm().spec();
@@ -115,7 +122,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
         return replies.values().stream().findFirst();
     }
 
-    /** Returns the servers' estimates for those of the VMs that are starting or syncing. */
+    /** Returns the servers' progress estimates for VMs that are starting or syncing. */
     ProgressEstimates progressEstimates(Collection<Present> vms) {
         var replies =
                 Handlers.await(
@@ -126,7 +133,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                 .reduce(ProgressEstimates.NONE, ProgressEstimates::merge);
     }
 
-    /** Returns the progress in bytes of those of the VMs that are starting or syncing. */
+    /** Returns the data transfer progress, in bytes, for each VM that is starting or syncing. */
     Map<VmName, TransferProgress> transfers(Collection<Present> vms) {
         if (reader.versionRefusal(TRANSFERS_MIN_CLUSTER_VERSION).isPresent()) {
             return Map.of();
@@ -148,7 +155,9 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
                 .collect(Collectors.toSet());
     }
 
-    /** Reads the console from the server that runs the VM, or else from the last that did. */
+    /**
+     * Reads the console from the server that runs the VM, or else from the server that ran it last.
+     */
     Optional<ConsoleSelection.Console> console(Present vm) {
         var replies =
                 Handlers.await(

@@ -11,8 +11,8 @@ import dev.belay.model.VmName;
 import java.util.function.Supplier;
 
 /**
- * Stops a VM and starts it again. Both requests are stored before the answer, so nobody has to wait
- * for the guest.
+ * Stops a VM and starts it again. Both requests are committed before the response is sent, so the
+ * client need not wait for the guest to shut down.
  */
 record VmReboot(VmName vm, VmCreationHandler.RequestSender sender, Supplier<VmState.Present> currentState) {
     private static final int MAX_POLLS = 100;
@@ -29,8 +29,9 @@ record VmReboot(VmName vm, VmCreationHandler.RequestSender sender, Supplier<VmSt
     }
 
     /**
-     * A second copy ends before the guest is asked to stop. A start until then would cancel the
-     * stop.
+     * Polls until the VM is stopping, then requests the start. A stop first terminates the VM's
+     * standby copy, and only then shuts down the guest. A start request during the first step would
+     * cancel the stop.
      */
     private VmState startWhenStopping(VmState state) {
         for (int poll = 0; poll < MAX_POLLS && !isStopping(state); poll++) {
@@ -38,7 +39,8 @@ record VmReboot(VmName vm, VmCreationHandler.RequestSender sender, Supplier<VmSt
             try {
                 state = currentState.get();
             } catch (RuntimeException _) {
-                // The stop is stored, so the start must still be sent.
+                // The stop request is already committed, so the start request must be sent even if
+                // polling fails.
             }
         }
         var stateAfterStart = sender.send(vm, new VmInput.Start());

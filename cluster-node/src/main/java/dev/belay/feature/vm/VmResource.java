@@ -41,8 +41,9 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.http.javadsl.model.headers.RawHeader;
 
 /**
- * {@code /vms}: reads from this node, carries requests to the VM's entity, and says honestly when
- * it does not know.
+ * Serves {@code /vms}. Changes are forwarded to the VM's entity, the actor that owns its state.
+ * Responses indicate when this node's view may be stale, or when the outcome of a request is
+ * unknown.
  */
 public final class VmResource {
     public static final String NOTHING_CHANGED = " Nothing was changed.";
@@ -61,9 +62,7 @@ public final class VmResource {
     private final VmCreationHandler creationHandler;
     private final VmChangeHandler changeHandler;
 
-    /**
-     * @param caller whose requests it carries
-     */
+    /** Creates a resource that acts on behalf of the given caller. */
     VmResource(ApiContext api, Caller caller) {
         this.reader = api.reader();
         this.entities = api.entities();
@@ -87,7 +86,9 @@ public final class VmResource {
         return creationHandler;
     }
 
-    /** Each request gets an instance for its caller. */
+    /**
+     * Registers the routes. Each request is handled by a new instance that is bound to its caller.
+     */
     static void register(ApiContext api, RouteTable routes) {
         Function<HttpRequest, VmResource> resourceFor = request -> new VmResource(api, Caller.of(request));
         routes.on("listVms", request -> resourceFor.apply(request).list(request));
@@ -112,8 +113,8 @@ public final class VmResource {
     }
 
     /**
-     * Finds a VM, or fails with the problem that there is none. The route's role was checked
-     * before.
+     * Returns the VM, or fails with a not-found problem. This method does not check permissions,
+     * because the route has already done so.
      */
     public static Present find(ApiContext api, VmName vm) {
         return new VmResource(api, Caller.ROOT).requireVm(vm);
@@ -142,7 +143,9 @@ public final class VmResource {
         return Responses.json(200, view, Responses.currentHeader(vm.current()));
     }
 
-    /** A VM with what only its servers know. */
+    /**
+     * Returns the VM's view, including the live statistics that must be queried from its servers.
+     */
     private VmView detailedView(Present vm, boolean isCurrent) {
         var statistics = Handlers.start(() -> queries.lockstepStatistics(vm));
         var transfers = Handlers.start(() -> queries.transfers(List.of(vm)));
@@ -166,8 +169,8 @@ public final class VmResource {
     }
 
     /**
-     * Answers with the last lines of the console, fit for a terminal. If no server has any, the
-     * answer is empty and names no server.
+     * Responds with the last lines of the console, sanitized for a terminal. If no server has a
+     * console log, the body is empty and the {@code Belay-Server} header is omitted.
      */
     private HttpResponse readConsole(String name, HttpRequest request) {
         int lines = (int) QueryParameters.of(request, "lines").number("lines", 1, MAX_CONSOLE_LINES).orElse(DEFAULT_CONSOLE_LINES);
@@ -180,7 +183,10 @@ public final class VmResource {
                 .orElseGet(() -> Responses.text(""));
     }
 
-    /** Changes the VM that the specification names to what it says. */
+    /**
+     * Applies the specification in the request body. The VM's name comes from that specification,
+     * not from the path.
+     */
     private HttpResponse change(HttpRequest request) {
         QueryParameters.of(request);
         var update = VmChangeHandler.read(request);
@@ -193,13 +199,13 @@ public final class VmResource {
         return change(vm, VmChangeHandler.read(vm, request)::applyTo);
     }
 
-    /** Changes only what the body names. */
+    /** Changes only the fields that are present in the body. */
     private HttpResponse patch(String name, HttpRequest request) {
         QueryParameters.of(request);
         return change(parseName(name), SpecPatch.read((HttpEntity.Strict) request.entity())::applyTo);
     }
 
-    /** Puts a medium into one of its CD drives, also while it runs. */
+    /** Inserts an ISO into one of the VM's CD drives. The VM may be running. */
     private HttpResponse insertIso(String name, String drive, HttpRequest request) {
         QueryParameters.of(request);
         return change(
@@ -231,7 +237,10 @@ public final class VmResource {
                 drive.isPresent() ? new VmInput.StartFromCd(drive.get()) : new VmInput.Start());
     }
 
-    /** Whoever overtakes this look is stopped by the lock on the disk's file (safety.md 21). */
+    /**
+     * Rejects a start while another VM uses one of the disks. If two starts race past this check,
+     * the lock on the disk file stops the second (safety.md 21).
+     */
     private void refuseIfDiskIsInUse(VmName name) {
         reader.vms().stream()
                 .filter(VmState.Stopped.class::isInstance)
@@ -353,8 +362,8 @@ public final class VmResource {
     }
 
     /**
-     * The VM's state, if it shows that the request was carried out. Only the VM's entity can tell
-     * that, and only of a wish that is part of its state.
+     * Returns the VM's state if that state proves that the request was applied. The lookup must be
+     * up to date, and the request must have a visible effect on the state.
      */
     private static Optional<VmState> stateIfApplied(
             VmInput.Request request, EntityRequests.VmLookup lookup) {
@@ -436,10 +445,12 @@ public final class VmResource {
         };
     }
 
-    /** See {@link EntityRequests.VmLookup}. */
+    /**
+     * A VM that was found.
+     * @param current whether the state is known to be up to date
+     */
     private record ExistingVm(Present state, boolean current) {}
 
-    /** The VM, or the problem that there is none. */
     Present requireVm(VmName vm) {
         return lookUpExisting(vm).state();
     }

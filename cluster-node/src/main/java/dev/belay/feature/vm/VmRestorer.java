@@ -25,7 +25,7 @@ import org.apache.pekko.http.javadsl.model.HttpEntities;
 import org.apache.pekko.http.javadsl.model.HttpEntity;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
-/** Reverts a VM to a backup, or creates another VM from one. */
+/** Reverts a VM to a backup, or creates a new VM from a backup. */
 public final class VmRestorer {
     private final VmCreationHandler creationHandler;
 
@@ -34,9 +34,9 @@ public final class VmRestorer {
     }
 
     /**
-     * Returns when the cluster has stored the revert, with a warning if it detaches disks.
-     *
-     * @param savedSpec the backup's specification, with the paths of its images
+     * Reverts the VM, and blocks until the revert is committed.
+     * @param savedSpec the backup's specification, including the paths of the backup's disk images
+     * @return a warning if the revert detaches disks
      */
     public Optional<String> revert(VmState.Present vm, ObjectNode savedSpec, long restoredBytes) {
         var currentSpec = vm.vm().spec();
@@ -68,7 +68,7 @@ public final class VmRestorer {
         return creationHandler.sender().send(currentSpec.name(), new VmInput.Revert(validated.spec(), currentSpec));
     }
 
-    /** Gives a stopped VM back the disks that it had {@code vmBeforeRevert} its last revert. */
+    /** Reattaches the disks that a stopped VM had before its last revert. */
     public VmView undoRevert(Vm vm, Optional<Vm> vmBeforeRevert) {
         var currentSpec = vm.spec();
         var disks = ReplacedDisks.of(vm, vmBeforeRevert);
@@ -87,7 +87,10 @@ public final class VmRestorer {
         new DiskPreflight(creationHandler).requireIdle(vm);
     }
 
-    /** Creates a stopped VM, with a warning if that was possible only without its ISOs. */
+    /**
+     * Creates a stopped VM. If validation fails, this method tries again with empty CD drives and
+     * returns a warning.
+     */
     public Optional<String> create(ObjectNode savedSpec) {
         try {
             submitCreateRequest(savedSpec);
@@ -111,7 +114,10 @@ public final class VmRestorer {
         return HttpEntities.create(ContentTypes.APPLICATION_JSON, json.toString());
     }
 
-    /** Takes the disks, and the firmware that they were written with. All else stays. */
+    /**
+     * Returns the current specification, but takes the mirrored disks and the firmware settings
+     * from the saved specification. The disks' contents depend on those settings.
+     */
     static VmSpec revertedSpec(VmSpec currentSpec, VmSpec savedSpec) {
         var disks = new ArrayList<DiskSpec>();
         for (var savedDisk : savedSpec.disks()) {

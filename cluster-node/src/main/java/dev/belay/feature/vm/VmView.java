@@ -42,22 +42,23 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A VM as the API shows it. All fields are always there; absent values are null.
- *
- * @param primary the server that runs it now; null when none does, or when that is unknown
- * @param secondary the second server of a VM that runs on two, or that is prepared for that
- * @param migrationTarget the server on which it is to go on, as somebody asked; null: it is not moved
- * @param progress how far it is on its way to two servers; null otherwise
- * @param queuePosition its place in its server's queue while it waits to be started; null otherwise
- * @param lockstep what lockstep costs it; null when it is not asked for or not known
- * @param problem what is wrong with it, or why it ended; null: nothing
- * @param current whether the VM's entity said so; false: only what this node last knew. In a list,
- *     for which no entity is asked, it is null, or false if the VM's server does not answer
- * @param failovers how many it went through in its life, without planned moves
- * @param failures how often in a row it has failed
- * @param spec its fields stand beside the others
- * @param warnings in the answer to its creation: what will harm it on the servers that it may run
- *     on
+ * A VM as the API shows it. The JSON always contains every field, with null for absent values.
+ * @param primary the server that currently runs the VM; empty if there is none or it is unknown
+ * @param secondary the server that holds or is receiving the VM's standby copy
+ * @param migrationTarget the target of a requested migration
+ * @param progress the progress of the sync to the secondary
+ * @param queuePosition the VM's position in its server's start queue, while the VM waits there
+ * @param lockstep the overhead of running in lockstep on two servers; empty if not queried or
+ * unknown
+ * @param epoch the number of the VM's latest instance
+ * @param problem the VM's current problem, or the reason why it stopped
+ * @param current true if the state comes directly from the VM's entity (the actor that owns it),
+ * and false if it may be stale. In a list of VMs, the value is false if the VM's server is not
+ * responding, and empty otherwise.
+ * @param failovers the total number of failovers, excluding planned migrations
+ * @param failures the number of consecutive failures
+ * @param spec the specification, whose fields are inlined in the JSON
+ * @param warnings any warnings about the client's request
  */
 @RecordBuilder
 public record VmView(
@@ -85,11 +86,14 @@ public record VmView(
         implements VmViewBuilder.With {
 
     /**
-     * @param secondsLeft until it is over, at the pace so far; null: not known
+     * The progress of a sync.
+     * @param secondsLeft the estimated remaining time at the rate so far; empty if unknown
      */
     public record Progress(SyncStage stage, int percent, Optional<Long> secondsLeft) {}
 
-    /** A VM whose entity has just answered a request. */
+    /**
+     * Returns a view that is marked as current. The state must come directly from the VM's entity.
+     */
     static VmView of(VmName name, VmState state, ClusterView cluster) {
         return switch (state) {
             case Present present -> of(present, cluster, Optional.empty(), Optional.of(true));
@@ -97,7 +101,7 @@ public record VmView(
         };
     }
 
-    /** A VM as it stands in a list. */
+    /** Returns the view of a VM for use in a list. */
     static VmView of(Present state, ClusterView cluster) {
         return of(
                 state,
@@ -138,7 +142,7 @@ public record VmView(
                 List.of());
     }
 
-    /** Adds that the VM's disk copies differ, if its server says so. */
+    /** Adds a problem if the server reports that the VM's disk copies differ. */
     VmView withProblemsFrom(NodeReport report) {
         return report.problems().stream()
                 .filter(concern -> concern.id().equals(Concern.copiesDifferId(name)))
@@ -154,14 +158,13 @@ public record VmView(
                 .orElse(this);
     }
 
-    /** Adds the copy that the VM waits for, if it is among these. */
     VmView withTransferFrom(Map<VmName, TransferProgress> transfers) {
         var activeTransfer = Optional.ofNullable(transfers.get(name));
         return withTransfer(activeTransfer.or(() -> transfer))
                 .withExplanation(explanation + activeTransfer.map(TransferProgress::messageSuffix).orElse(""));
     }
 
-    /** Adds to the explanation that the guest agent has let the clock lose so much. */
+    /** Adds a note that the guest clock is behind and that the guest agent is not correcting it. */
     VmView withClockLag(Duration lag) {
         return withExplanation(
                 explanation
@@ -203,7 +206,7 @@ public record VmView(
             case Lockstep s -> Optional.of(s.primary().server());
             case GoingSolo s -> Optional.of(s.winner().server());
             case Stopping s -> Optional.of(s.runRight().server());
-            // FailingOver: whether the lost server still runs it is exactly what is not known.
+            // During a failover, it is unknown whether the lost server still runs the VM.
             case Stopped _, Waiting _, Placing _, FailingOver _, BackingOff _ -> Optional.empty();
         };
     }

@@ -22,9 +22,12 @@ import java.util.zip.GZIPInputStream;
 import java.util.zip.ZipException;
 import org.apache.commons.io.input.BoundedInputStream;
 
-/** Copies the disks of one import, while other threads watch free space and verify checksums. */
+/**
+ * Copies the disks of an imported VM or group of VMs. Free space is monitored and checksums are
+ * verified concurrently.
+ */
 final class DiskCopier {
-    /** 100% would suggest that the VM exists. */
+    /** Progress stays below 100%, because the VM still has to be created after the copy. */
     private static final int MAX_PERCENT = 99;
 
     private final QemuSettings settings;
@@ -125,7 +128,11 @@ final class DiskCopier {
         return ImportPlan.targetFile(directory, disk);
     }
 
-    /** Returns what reports the next step, which has this share of the total. */
+    /**
+     * Returns a listener that converts the completed fraction of the next step into overall
+     * progress.
+     * @param stepBytes the step's share of {@code totalBytes}
+     */
     private DoubleConsumer beginStep(long stepBytes) {
         long bytesBefore = startedStepBytes;
         startedStepBytes += stepBytes;

@@ -10,11 +10,14 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** Where the data of one disk comes from. */
+/** The source of the data for one imported disk. */
 sealed interface DiskSource {
     record Image(ImageChain chain) implements DiskSource {}
 
-    /** A gzipped, chunked or sparsely archived file, which is unpacked before QEMU can read it. */
+    /**
+     * A file that must be unpacked before QEMU can read it, because it is gzipped, split into parts
+     * or stored as a sparse tar entry.
+     */
     record Packed(List<FileSlice> parts, boolean gzip, Optional<String> format) implements DiskSource {
         long storedBytes() {
             return parts.stream().mapToLong(FileSlice::storedBytes).sum();
@@ -25,15 +28,18 @@ sealed interface DiskSource {
         }
     }
 
-    /** A directory of chunks in the XVA. */
+    /** A disk that is stored as a directory of chunks in a XenServer export (XVA). */
     record Chunks(String directory) implements DiskSource {}
 
     record Blank() implements DiskSource {}
 
-    /** A disk that was not found. Only a preview may have one. */
+    /**
+     * A disk that was not found. The import can still be previewed, but copying throws {@code
+     * error}.
+     */
     record Missing(ImportException error) implements DiskSource {}
 
-    /** Returns every file that is read, starting with the one that names the disk. */
+    /** Returns all files that hold the disk's data, starting with the main file. */
     default List<FileSlice> files() {
         return switch (this) {
             case Image(var chain) ->
@@ -43,7 +49,7 @@ sealed interface DiskSource {
         };
     }
 
-    /** Opens the path that the user gave for a disk. */
+    /** Opens the file that the user specified with {@code --disk}. */
     static DiskSource fromUserPath(
             QemuSettings settings, VmExport export, ForeignVm.Disk disk, Path path, ImportedDiskValidator validator)
             throws IOException {
@@ -79,7 +85,7 @@ sealed interface DiskSource {
         }
     }
 
-    /** Finds the data of a disk where its description says. */
+    /** Finds a disk's data at the location given in the VM description. */
     static DiskSource resolve(
             QemuSettings settings, VmExport export, ForeignVm.Disk disk, ImportedDiskValidator validator)
             throws IOException {
@@ -131,7 +137,7 @@ sealed interface DiskSource {
         return image;
     }
 
-    /** A volume is found if its file was copied next to the description. */
+    /** Looks for a copy of the volume next to the VM's configuration file. */
     private static DiskSource fromProxmoxVolume(
             QemuSettings settings, VmExport export, ForeignVm.Disk disk, String reference)
             throws IOException {

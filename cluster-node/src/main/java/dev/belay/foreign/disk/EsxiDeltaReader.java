@@ -9,8 +9,9 @@ import java.util.Arrays;
 import java.util.function.DoubleConsumer;
 
 /**
- * Reads the changes in an ESXi snapshot (vmfsSparse or seSparse). QEMU can read both, but then
- * copies the whole disk one grain at a time, and a grain is only 512 bytes or 4 KiB.
+ * Reads the changes in an ESXi snapshot (vmfsSparse or seSparse). QEMU can read both formats, but
+ * is too slow: it copies the whole disk one grain (allocation unit) at a time, and a grain is only
+ * 512 bytes or 4 KiB.
  *
  * <p>In both formats, a directory points to tables, and each table points to 4096 grains.
  */
@@ -21,7 +22,7 @@ final class EsxiDeltaReader {
     private static final long SE_SPARSE_MAGIC = 0xcafebabeL;
     private static final long MAX_SECTORS = 1L << 38;
 
-    // These stand in for the file offset of a table or grain.
+    // Sentinel values for the file offset of a table or grain.
     private static final long IN_PARENT = -1;
     private static final long ZEROS = -2;
 
@@ -36,7 +37,7 @@ final class EsxiDeltaReader {
     private final long grainsStart;
     private final long tableCount;
 
-    /** Reads the header. The name is for messages. */
+    /** Reads and validates the header. */
     EsxiDeltaReader(FileChannel file, String displayName) throws IOException {
         this.file = file;
         this.displayName = displayName;
@@ -61,7 +62,7 @@ final class EsxiDeltaReader {
         }
     }
 
-    /** Passes on everything in which the snapshot differs from its parent. */
+    /** Passes each changed range of the disk to the sink. */
     void copyChanges(VhdxReader.Sink sink, DoubleConsumer progress) throws IOException {
         var directory = ByteBuffer.allocate(GRAINS_PER_TABLE * entryBytes);
         var table = ByteBuffer.allocate(GRAINS_PER_TABLE * entryBytes);
@@ -83,7 +84,10 @@ final class EsxiDeltaReader {
         }
     }
 
-    /** Copies the grains of one table, joining those that are also adjacent in the file. */
+    /**
+     * Copies the grains of one table. Consecutive grains are copied together if they are also
+     * adjacent in the file.
+     */
     private void copyGrains(ByteBuffer table, long start, byte[] buffer, VhdxReader.Sink sink)
             throws IOException {
         long count = Math.min(GRAINS_PER_TABLE, Math.ceilDiv(virtualSize - start, grainBytes));
@@ -131,7 +135,8 @@ final class EsxiDeltaReader {
             return IN_PARENT;
         }
         if (!isSeSparse) {
-            // Sector 1 is part of the header, so it marks a zeroed grain.
+            // No grain can start at sector 1, which is in the header, so the format uses 1 to mean
+            // a zeroed grain.
             return entry == 1 ? ZEROS : sectorsToBytes(entry);
         }
         // The top 4 bits are the state. The grain's number follows, with its low 12 bits first.

@@ -11,14 +11,15 @@ import java.util.Map;
 import java.util.function.LongConsumer;
 import java.util.regex.Pattern;
 
-/** A file and the checksum that an OVF manifest gives for it. */
+/** A file and its expected checksum from an OVF manifest. */
 record FileChecksum(FileSlice file, ExpectedDigest expected) {
     private static final Pattern MANIFEST_LINE =
             Pattern.compile(
                     "(?i)SHA(?:2?-)?(1|256|512) ?\\((.{1,1024})\\) ?= ?(\\p{XDigit}{40,128})");
 
     /**
-     * @param shaVariant 1, 256 or 512
+     * A digest from the manifest.
+     * @param shaVariant the SHA variant: 1, 256 or 512
      */
     record ExpectedDigest(String shaVariant, String hex) {}
 
@@ -41,7 +42,7 @@ record FileChecksum(FileSlice file, ExpectedDigest expected) {
         return digests;
     }
 
-    /** Reads the file, and tells {@code progress} the length of each block. */
+    /** Verifies the file, reporting the length of each block to {@code progress}. */
     void verify(LongConsumer progress) throws IOException {
         var digest = NativeDigest.of("SHA-" + expected.shaVariant);
         try (var in = file.open()) {

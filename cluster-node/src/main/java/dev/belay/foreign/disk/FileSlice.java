@@ -19,13 +19,12 @@ import org.apache.commons.io.function.Uncheck;
 import org.apache.commons.io.input.BoundedInputStream;
 
 /**
- * A file, a block device, or a member of a tar file.
- *
- * @param name for messages
- * @param dataRanges for a sparse member, the parts that the archive stores, in order; otherwise empty
+ * A readable range of bytes: a file, a block device, or a member of a tar file.
+ * @param name the name to use in messages
+ * @param dataRanges the ranges that hold data, in order, if this is a sparse tar member; otherwise
+ * empty
  */
 record FileSlice(String name, Path file, long offset, long length, boolean isArchiveMember, List<DataRange> dataRanges) {
-    /** A range of a sparse member that is not a hole. */
     record DataRange(long start, long length) {}
 
     static FileSlice of(Path file) throws IOException {
@@ -53,7 +52,7 @@ record FileSlice(String name, Path file, long offset, long length, boolean isArc
         return isSparse() ? dataRanges.stream().mapToLong(DataRange::length).sum() : length;
     }
 
-    /** Reads the parts as one stream, and keeps only one of them open. */
+    /** Concatenates the parts into a stream that keeps only one part open at a time. */
     @SuppressWarnings("JdkObsolete") // SequenceInputStream requires an Enumeration.
     static InputStream concatenate(List<FileSlice> parts) {
         var remaining = parts.iterator();

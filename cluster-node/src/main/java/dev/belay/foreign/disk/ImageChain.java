@@ -27,10 +27,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 
 /**
- * A disk image and its parents. Every file is checked before QEMU is told to read it, and QEMU
- * never follows a name by itself.
- *
- * @param layers topmost first
+ * An imported disk image and its parent (backing) images. The files are untrusted, so this class
+ * resolves and checks each parent instead of letting QEMU follow backing file names.
+ * @param layers the images, ordered from child to parent
  */
 record ImageChain(List<Layer> layers) {
     /** Hyper-V allows 50 checkpoints, and VMware 32 snapshots. */
@@ -43,11 +42,11 @@ record ImageChain(List<Layer> layers) {
 
     /**
      * One image of a chain.
-     *
-     * @param reference where its child expects it, which may be a path of the old host
+     * @param reference the path by which the child image refers to this image, possibly a path on
+     * the original host
      * @param size the virtual size in bytes
-     * @param extents the files with its data, by the offset on the disk at which each starts
-     * @param isDelta whether Belay has its own reader for the changes in it
+     * @param extents the data files, keyed by their starting offset on the disk
+     * @param isDelta whether this is a Hyper-V or ESXi snapshot, which Belay reads without QEMU
      */
     record Layer(
             FileSlice file,
@@ -73,7 +72,6 @@ record ImageChain(List<Layer> layers) {
         return layers.getFirst();
     }
 
-    /** Returns the format that a file name stands for. */
     static Optional<String> formatFromExtension(String name) {
         var lowerCaseName = name.toLowerCase(Locale.ROOT);
         return lowerCaseName.endsWith("-flat.vmdk")
@@ -82,9 +80,11 @@ record ImageChain(List<Layer> layers) {
     }
 
     /**
-     * @param format empty: told by the content. A guest can write any header into a raw disk, so
-     *     such an image must not refer to other files
-     * @param directory where parents and extents may be; empty: there must be none
+     * Opens an image and resolves its parents.
+     * @param format if empty, the format is probed from the content. The image must then be
+     * self-contained, because it could be a raw disk with a header forged by the guest.
+     * @param directory the directory that may contain parents and extents; if empty, the image must
+     * be self-contained
      */
     static ImageChain of(
             QemuSettings settings,
@@ -212,7 +212,7 @@ record ImageChain(List<Layer> layers) {
                             .formatted(child.name(), MAX_DEPTH),
                     "Merge the snapshots on the old hypervisor, and export the VM again.");
         }
-        // Hyper-V's relative paths may be stale, so only their last part counts.
+        // The directories in Hyper-V's paths may be out of date, so only the file name is used.
         for (var parentPath : parentPaths) {
             var reference = parentPath.substring(parentPath.lastIndexOf('\\') + 1);
             var match =
@@ -239,7 +239,8 @@ record ImageChain(List<Layer> layers) {
                             .formatted(file.name(), FieldReader.toDisplayText(format)),
                     "Convert it with qemu-img, and pass the result with --disk ID=PATH.");
         }
-        // QEMU would read zeros in place of the parent.
+        // QEMU ignores the parent of a differencing VHD, and would return zeros for the parent's
+        // data.
         if (format.equals("vpc")
                 && ImageContent.of(file.head(ImageContent.HEAD_BYTES), "")
                         instanceof ImageContent.DifferencingVhd) {
@@ -247,7 +248,8 @@ record ImageChain(List<Layer> layers) {
                     "%s is a differencing VHD, which cannot be imported.".formatted(file.name()),
                     "Delete the VM's checkpoints in Hyper-V, and export it again.");
         }
-        // Opening a large image reads all of its tables, and a split VMDK has thousands of files.
+        // Time out only on a stall, because this can be slow: QEMU reads all tables of the image,
+        // and a split VMDK can have thousands of files.
         var info = new CompletableFuture<JsonNode>();
         var result =
                 QemuImgCommand.of(settings, "info", "--output=json", "json:" + qemuOptions(file, format))
@@ -279,7 +281,10 @@ record ImageChain(List<Layer> layers) {
         return options.set("file", file.qemuOptions());
     }
 
-    /** Checks the other files of an image, and returns those with its data. */
+    /**
+     * Validates the files that hold an image's data, and returns them by their starting offset on
+     * the disk.
+     */
     private static NavigableMap<Long, FileSlice> resolveExtents(
             FileSlice file, JsonNode info, Optional<SourceDirectory> allowedDirectory) throws IOException {
         if (info.at("/format-specific/data").has("data-file")) {

@@ -16,12 +16,15 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.DoubleConsumer;
 
-/** Flattens a chain into a raw file: QEMU converts its base, and then each delta is applied. */
+/**
+ * Flattens a disk image and its parents into a raw file. QEMU converts the base layers. This class
+ * then applies any Hyper-V or ESXi delta disks, which hold the changes made after a snapshot.
+ */
 final class ImageChainCopier {
     private final QemuSettings settings;
     private final ImportMonitor monitor;
 
-    // Both lists start with their topmost layer.
+    // Both lists are ordered from child to parent.
     private final List<Layer> deltas;
     private final List<Layer> baseLayers;
 
@@ -35,7 +38,10 @@ final class ImageChainCopier {
         this.baseLayers = chain.layers().subList(deltas.size(), chain.layers().size());
     }
 
-    /** Measures a chain. Fails if a file ends before its data does, where QEMU would read zeros. */
+    /**
+     * Creates a copier and measures the data to copy. Truncated files are rejected, because QEMU
+     * would silently read the missing data as zeros.
+     */
     static ImageChainCopier prepare(
             QemuSettings settings, ImageChain chain, ImportMonitor monitor, Consumer<String> warningListener)
             throws IOException {
@@ -70,7 +76,8 @@ final class ImageChainCopier {
 
     /** Returns an estimate of the space that the raw disk takes. */
     long neededBytes() {
-        // QEMU maps all of a VHDX as data.
+        // Cap the estimate at the size of the files, because QEMU reports even the unallocated
+        // blocks of a VHDX as data.
         return compressedBytes + Math.min(uncompressedBytes, totalBytes(baseLayers)) + totalBytes(deltas);
     }
 

@@ -10,9 +10,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 
-/** Stops an import's copying when it fails or stalls, when space runs out, or on request. */
+/**
+ * Supervises the copying of imported disks. The import is aborted if a task fails or stalls, if
+ * space runs out, or if {@link #abort} is called.
+ */
 public final class ImportMonitor {
-    /** The cluster log may be on the same disk, and so are running guests. */
+    /**
+     * Space that an import leaves free, because the cluster log and running guests may use the same
+     * file system.
+     */
     private static final long RESERVED_BYTES = 1L << 30;
 
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
@@ -23,18 +29,19 @@ public final class ImportMonitor {
     private volatile TimeMark lastProgress = TimeMark.now();
     private final CompletableFuture<RuntimeException> failure = new CompletableFuture<>();
 
-    /** Creates a monitor for an import that writes to {@code directory}. */
     public ImportMonitor(Path directory, ToLongFunction<Path> freeSpace) {
         this.directory = directory;
         this.freeSpace = freeSpace;
     }
 
-    /** Keeps the first reason. May be called from any thread. */
+    /**
+     * Aborts the import. Only the first reason is kept. This method may be called from any thread.
+     */
     public void abort(ImportException reason) {
         failure.complete(reason);
     }
 
-    /** Throws the reason, if the import was aborted. Each call counts as progress. */
+    /** Throws if the import has been aborted. Each call also resets the stall timeout. */
     public void check() {
         lastProgress = TimeMark.now();
         if (failure.isDone()) {
@@ -42,7 +49,10 @@ public final class ImportMonitor {
         }
     }
 
-    /** Aborts unless this many more bytes fit. A compressed disk may expand without limit. */
+    /**
+     * Aborts the import unless there is space for this many more bytes. This is also called with 0
+     * during the copy, because the final size of a compressed disk is unknown.
+     */
     void requireSpace(long bytes) {
         long freeBytes = freeSpace.applyAsLong(directory);
         if (freeBytes - RESERVED_BYTES < bytes) {
@@ -60,14 +70,15 @@ public final class ImportMonitor {
         }
     }
 
-    /** Blocking work that calls {@link #check} after each block. */
+    /** A blocking task, which must call {@link #check} regularly. */
     interface Task {
         void run() throws IOException;
     }
 
     /**
-     * Runs each piece of work on its own thread. A read from a dead share may never return, and
-     * must not keep the caller's place in the queue.
+     * Runs the tasks and waits until they finish or the import is aborted. Each task gets its own
+     * thread, because a read from an unresponsive network share may never return, and a stuck
+     * caller would hold up other queued jobs.
      */
     void supervise(Duration stallTimeout, Task... tasks) {
         check();

@@ -24,7 +24,10 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** The VMs in a source, and where their disks' data is. Making one reads only metadata. Blocks. */
+/**
+ * The VMs to import from another hypervisor's export, and the data source of each disk. Creating a
+ * plan reads only metadata. Any method that accesses files blocks.
+ */
 public final class ImportPlan {
     private static final long MIB = 1 << 20;
 
@@ -38,7 +41,8 @@ public final class ImportPlan {
     private final Map<VmName, ImportedDiskValidator> validators = new HashMap<>();
 
     /**
-     * @param size in bytes; 0 if it is known only after unpacking
+     * A disk to import.
+     * @param size the virtual size in bytes; 0 if it is not known until the file is unpacked
      */
     record Disk(
             VmName vm,
@@ -125,7 +129,10 @@ public final class ImportPlan {
         disks.add(new Disk(vm.name(), vm.disks().get(index), disk, source, size, validatorFor(vm)));
     }
 
-    /** Returns the warnings about a VM, those about its data first. Copying may add some. */
+    /**
+     * Returns the warnings for a VM, starting with those about its disks. Copying may add further
+     * warnings.
+     */
     public List<String> warnings(VmMapping vm) {
         return Stream.concat(validatorFor(vm.spec()).warnings().stream(), vm.warnings().stream())
                 .toList();
@@ -135,7 +142,7 @@ public final class ImportPlan {
         return vms;
     }
 
-    /** Returns what would make the import fail. A preview shows these as warnings. */
+    /** Returns the errors that would make the import fail. A preview shows them as warnings. */
     public List<ImportException> blockingErrors() {
         var blockingErrors = new ArrayList<ImportException>();
         for (var disk : disks) {
@@ -146,7 +153,10 @@ public final class ImportPlan {
         return blockingErrors;
     }
 
-    /** Returns the VM with its disks' sizes, as far as they are known, and their source files. */
+    /**
+     * Returns a specification for display, in which each disk shows its source file and, if known,
+     * its size.
+     */
     public VmSpec preview(VmMapping vm) {
         return withDisks(
                 vm,
@@ -162,12 +172,15 @@ public final class ImportPlan {
                 });
     }
 
-    /** Returns the VM with empty disks, to check it before anything is copied. */
+    /**
+     * Returns the specification with empty disks, so that it can be validated before anything is
+     * copied.
+     */
     public VmSpec withEmptyDisks(VmMapping vm) {
         return withDisks(vm, disk -> disk.spec().withSizeMiB(Math.max(1, toMiB(disk.size()))));
     }
 
-    /** Returns the VM with the files that {@link #copy} has written. */
+    /** Returns the final specification, whose disks refer to the files written by {@link #copy}. */
     public VmSpec withCopiedDisks(VmMapping vm, Path directory) {
         return withDisks(
                 vm,
@@ -198,7 +211,10 @@ public final class ImportPlan {
         return directory.resolve(ImportedDisks.fileName(disk.vm(), disk.spec()));
     }
 
-    /** Writes each disk as a raw file, durably. The caller deletes the directory on failure. */
+    /**
+     * Writes each disk to a raw file and flushes it. On failure, the caller must delete the
+     * directory.
+     */
     void copy(Path directory, ImportMonitor monitor, ProgressStream listener) throws IOException {
         new DiskCopier(settings, export, disks, directory, monitor, listener).run();
     }

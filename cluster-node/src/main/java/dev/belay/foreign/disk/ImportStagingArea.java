@@ -27,14 +27,20 @@ import java.util.function.ToLongFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The directories of this server's imports, from their creation until no VM needs them. */
+/**
+ * Manages the staging directories on this server. Each VM import copies its disks into one such
+ * directory, which is deleted once no VM needs it.
+ */
 public final class ImportStagingArea {
     private static final Logger log = LoggerFactory.getLogger(ImportStagingArea.class);
 
-    /** Includes the imports that wait in the queue. */
+    /** Counts both running and queued imports. */
     private static final int MAX_CONCURRENT_IMPORTS = 16;
 
-    /** A VM whose creation timed out may still appear. */
+    /**
+     * How long an unused directory is kept. A request to create a VM can still succeed after it has
+     * timed out, and the VM then needs the directory.
+     */
     public static final Duration CLEANUP_GRACE_PERIOD = Duration.ofMinutes(1);
 
     private final QemuSettings settings;
@@ -43,7 +49,7 @@ public final class ImportStagingArea {
     private final ToLongFunction<Path> freeSpace;
     private final Set<Path> activeDirectories = new HashSet<>();
 
-    /** Only the sweeping thread uses this. */
+    /** Accessed only by the thread that calls {@link #sweep}. */
     private final Map<Path, Long> unneededSince = new HashMap<>();
 
     public ImportStagingArea(NodeSettings nodeSettings, BulkQueue bulkQueue) {
@@ -70,9 +76,9 @@ public final class ImportStagingArea {
     }
 
     /**
-     * Reads a source on this server. Blocks.
-     *
-     * @param diskOverrides paths of disks by their IDs; an empty ID stands for the only disk
+     * Reads the exported VMs at {@code path} and plans their import. This method blocks.
+     * @param diskOverrides replacement disk files by disk ID; the ID may be empty if there is only
+     * one disk
      */
     public ImportPlan readPlan(Path path, ImportOptions options, Map<String, Path> diskOverrides)
             throws IOException {
@@ -84,7 +90,7 @@ public final class ImportStagingArea {
         return new ImportMonitor(directory, freeSpace);
     }
 
-    /** Waits for the import's turn on this server, and then copies its disks. */
+    /** Waits for a slot in this server's queue of bulk jobs, and then copies the disks. */
     public void copy(ImportPlan plan, Path directory, ImportMonitor monitor, ProgressStream listener)
             throws IOException {
         try (var _ =
@@ -101,7 +107,7 @@ public final class ImportStagingArea {
         }
     }
 
-    /** Reserves a directory, which does not exist yet. */
+    /** Reserves the path of a new staging directory, without creating the directory. */
     public synchronized Path reserveDirectory() {
         if (activeDirectories.size() >= MAX_CONCURRENT_IMPORTS) {
             throw new ProblemException(
@@ -124,9 +130,9 @@ public final class ImportStagingArea {
     }
 
     /**
-     * Deletes what interrupted imports left, and the links of disks that VMs have taken over.
-     *
-     * @param neededFiles the files that VMs still have to start from
+     * Deletes the staging directories that are no longer needed, either because the import was
+     * interrupted or because the VMs have taken over the disks.
+     * @param neededFiles supplies the image files that VMs still need in order to start
      */
     public void sweep(Supplier<List<String>> neededFiles, long nowNanos) {
         if (!Files.isDirectory(root)) {

@@ -14,7 +14,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArraySet;
 
-/** Compares the files found for one VM's disks with its description, and with each other. */
+/**
+ * Checks that the disk files of an imported VM match the VM's description, and that different disks
+ * do not resolve to the same file.
+ */
 final class ImportedDiskValidator {
     private static final long MIB = 1 << 20;
 
@@ -22,9 +25,9 @@ final class ImportedDiskValidator {
     private final Map<FileSlice, FileUse> uses = new HashMap<>();
 
     /**
-     * How a disk reaches a file.
-     *
-     * @param parentReference the reference to the parent disk that has the file; empty for the top layer
+     * Records which disk uses a file.
+     * @param parentReference if the file belongs to a parent image, the path by which the child
+     * image refers to that parent; otherwise empty
      */
     private record FileUse(String diskId, Optional<String> parentReference) {}
 
@@ -36,7 +39,11 @@ final class ImportedDiskValidator {
         warnings.add(warning);
     }
 
-    /** Refuses a file that another disk also reads. Datastores may have files of the same name. */
+    /**
+     * Registers a disk's files, and throws if another disk already uses one of them. Such a clash
+     * occurs when files from different datastores have the same name. A shared parent image only
+     * causes a warning.
+     */
     void registerUse(ForeignVm.Disk disk, DiskSource source) {
         if (source instanceof DiskSource.Image(var chain)) {
             for (var layer : chain.layers()) {
@@ -74,7 +81,8 @@ final class ImportedDiskValidator {
         var sizeMessage =
                 "%s has %d MiB, but the description says %d MiB"
                         .formatted(top.file().name(), top.size() / MIB, declaredSize / MIB);
-        // A raw disk has no header that would show it, and a volume is found only by its name.
+        // In these two cases only the size can reveal a problem: a raw disk has no header, and the
+        // file of a Proxmox volume is found by name alone.
         if ((isRaw || disk.location() instanceof ForeignVm.ProxmoxVolume) && top.size() + MIB < declaredSize) {
             throw new ImportException(
                     sizeMessage + ", so it is truncated or is another disk.",
@@ -85,7 +93,10 @@ final class ImportedDiskValidator {
         }
     }
 
-    /** A guest can write any header into its raw disk, so a header never selects the format. */
+    /**
+     * Reports a supposedly raw disk that starts with the header of another format. The header is
+     * not trusted to select the format, because the guest may have written it.
+     */
     private void checkForImageHeader(ForeignVm.Disk disk, FileSlice file) throws IOException {
         var content = ImageContent.of(file.head(ImageContent.HEAD_BYTES), file.name());
         if (content instanceof ImageContent.Unrecognized) {
@@ -124,9 +135,9 @@ final class ImportedDiskValidator {
     }
 
     /**
-     * Checks that a file from {@code --disk} is not an older state or a part of the described disk.
-     *
-     * @param declaredSource empty if the description's own files cannot be read
+     * Checks that the file given with {@code --disk} holds the whole disk in its current state,
+     * rather than a parent image or a single extent.
+     * @param declaredSource the files listed in the VM description; empty if they cannot be read
      */
     void checkOverride(ForeignVm.Disk disk, ImageChain override, Optional<DiskSource> declaredSource) {
         var file = override.top().file();
@@ -150,7 +161,10 @@ final class ImportedDiskValidator {
         }
     }
 
-    /** Most formats do not record a sector size, but a GPT is always in the second sector. */
+    /**
+     * Most image formats do not record the sector size. It is inferred from the offset of the GPT
+     * header, which is always in the second sector.
+     */
     void warnIfPartitionedFor4kSectors(ForeignVm.Disk disk, Path raw) throws IOException {
         var head = new String(FileSlice.of(raw).head(8192), StandardCharsets.ISO_8859_1);
         if (head.startsWith("EFI PART", 4096) && !head.startsWith("EFI PART", 512)) {

@@ -9,7 +9,10 @@ import java.util.Arrays;
 final class RawDiskWriter implements AutoCloseable {
     static final int CHUNK_BYTES = 1 << 20;
 
-    /** Flushing gigabytes at once would stall the disk long enough to look like a failure. */
+    /**
+     * Data is flushed in small amounts. Flushing gigabytes at once would stall the server's storage
+     * for so long that it would appear to have failed.
+     */
     private static final long FLUSH_INTERVAL_BYTES = 32L << 20;
 
     private static final int BLOCK_BYTES = 64 * 1024;
@@ -31,7 +34,10 @@ final class RawDiskWriter implements AutoCloseable {
         file.setLength(length);
     }
 
-    /** Skips zeros where the file has zeros. No range may be written twice. */
+    /**
+     * Writes the data. A block of zeros is skipped unless it replaces existing data. The caller
+     * must not write the same range twice.
+     */
     void write(long offset, byte[] data, int length) throws IOException {
         monitor.check();
         for (int position = 0; position < length; position += BLOCK_BYTES) {

@@ -8,21 +8,20 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The directory to which a source's references are confined. A description or a disk may name any
- * file of this server, including another VM's disk.
- *
- * @param root a real path
+ * Resolves file references within the directory of an exported VM. References must stay inside that
+ * directory, or an untrusted VM description or disk image could expose any file on this server,
+ * including another VM's disk.
+ * @param root the directory, with symbolic links resolved
  */
 record SourceDirectory(Path root) {
     private static final String HYPER_V_DISK_DIRECTORY = "Virtual Hard Disks";
 
     /**
-     * Finds a referenced file. A path outside the directory belongs to the old host, so only its
-     * last part is used.
-     *
-     * @param base the directory of the file that has the reference
-     * @return its real path; empty if there is no such file in the directory
-     * @throws ImportException if a relative path or a link leads out of the directory
+     * Finds a referenced file. A path outside the root is assumed to be from the original host, so
+     * only its file name is used.
+     * @param base the directory against which a relative reference is resolved
+     * @return the real path of the file; empty if it is not found
+     * @throws ImportException if a relative path or a symbolic link leads outside the root
      */
     Optional<Path> find(String reference, Path base) throws IOException {
         var unixPath = reference.replace('\\', '/');

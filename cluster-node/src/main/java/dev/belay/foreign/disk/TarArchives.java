@@ -26,9 +26,11 @@ import org.apache.commons.compress.compressors.zstandard.ZstdUtils;
 import org.apache.commons.io.input.ProxyInputStream;
 import org.jspecify.annotations.Nullable;
 
-/** Opens tar files, with limits on what their headers can cost. */
+/** Reads untrusted tar files, limiting the memory that their headers can consume. */
 final class TarArchives {
-    /** The library keeps headers in memory. This is enough for thousands of files. */
+    /**
+     * Commons Compress keeps all headers in memory. This limit is enough for thousands of files.
+     */
     private static final long MAX_HEADER_BYTES = 4 << 20;
 
     private static final int BUFFER_BYTES = 1 << 20;
@@ -39,7 +41,7 @@ final class TarArchives {
         return isGzip(head)
                 || isZstd(head)
                 || TarArchiveInputStream.matches(head, head.length)
-                // XenServer writes headers without the ustar mark.
+                // XenServer writes headers without the ustar magic.
                 || new String(head, StandardCharsets.ISO_8859_1).startsWith("ova.xml\0");
     }
 
@@ -57,7 +59,7 @@ final class TarArchives {
         try (var channel = new ReadLimitedChannel(FileChannel.open(file));
                 var tar = new TarFile(channel)) {
             for (var entry : tar.getEntries()) {
-                // The library miscalculates where such a member's data starts.
+                // Commons Compress miscalculates the data offset of these entries.
                 if (entry.isPaxGNU1XSparse()) {
                     throw new IOException("it has a sparse file in PAX format");
                 }
@@ -88,12 +90,18 @@ final class TarArchives {
         return members;
     }
 
-    /** Returns a path without {@code ./}, and with the accents that macOS splits off joined. */
+    /**
+     * Removes {@code ./} segments and normalizes to Unicode NFC, because macOS stores decomposed
+     * accents.
+     */
     static String normalizeName(String path) {
         return Normalizer.normalize(path.replaceAll("(?<![^/])\\./", ""), Normalizer.Form.NFC);
     }
 
-    /** Returns whether this is where macOS keeps the extended attributes of another file. */
+    /**
+     * Returns whether the path is a file in which macOS stores the extended attributes of another
+     * file.
+     */
     static boolean isAppleDouble(String path) {
         return path.startsWith("._", path.lastIndexOf('/') + 1);
     }
@@ -114,7 +122,10 @@ final class TarArchives {
                 "Export or copy it again.");
     }
 
-    /** Reads a tar file once, from its start. It may be compressed with gzip or zstd. */
+    /**
+     * Reads the entries of a tar file in a single pass. The file may be compressed with gzip or
+     * zstd.
+     */
     static final class SequentialReader implements AutoCloseable {
         private final Path file;
         private final FileChannel channel;
@@ -153,7 +164,7 @@ final class TarArchives {
             };
         }
 
-        /** Returns the next file. The content of the previous one must have been read. */
+        /** Returns the next file. The content of the previous file must have been read. */
         Optional<TarArchiveEntry> next() {
             remainingReadBudget = MAX_HEADER_BYTES;
             try {

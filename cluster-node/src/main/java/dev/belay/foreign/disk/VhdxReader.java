@@ -20,8 +20,8 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 
 /**
- * Reads a VHDX file's metadata, and the changes in a differencing one (a Hyper-V checkpoint), which
- * QEMU cannot open. The format is specified in [MS-VHDX].
+ * Reads the metadata of a VHDX file. This class also reads the data of a differencing VHDX (a
+ * Hyper-V checkpoint), because QEMU cannot open such files. The format is specified in [MS-VHDX].
  */
 final class VhdxReader {
     private static final int KIB = 1024;
@@ -60,9 +60,6 @@ final class VhdxReader {
         void write(long offset, byte[] data, int length) throws IOException;
     }
 
-    /**
-     * @param displayName for messages
-     */
     VhdxReader(FileChannel file, String displayName) throws IOException {
         this.file = file;
         this.displayName = displayName;
@@ -103,7 +100,10 @@ final class VhdxReader {
         }
     }
 
-    /** The two headers are written alternately. */
+    /**
+     * The file has two headers, which are written alternately. The current header is the valid one
+     * with the higher sequence number.
+     */
     private ByteBuffer readCurrentHeader() {
         return Stream.of(64 * KIB, 128 * KIB)
                 .flatMap(offset -> readIfValid(offset, 4 * KIB, "head").stream())
@@ -172,21 +172,24 @@ final class VhdxReader {
         return sectorSize;
     }
 
-    /** Returns the paths that the parent had on the old host; empty if there is no parent. */
+    /** Returns the parent's paths on the original host; empty if there is no parent. */
     List<String> parentPaths() {
         return Stream.of("relative_path", "absolute_win32_path", "volume_path")
                 .flatMap(key -> Stream.ofNullable(parentLocator.get(key)))
                 .toList();
     }
 
-    /** A parent gets a new GUID when it is written to, which invalidates its children. */
+    /**
+     * Returns whether this disk is based on the current content of {@code parent}. Writing to a
+     * disk changes its GUID, which invalidates its children.
+     */
     boolean isChildOf(VhdxReader parent) {
         return Stream.of("parent_linkage", "parent_linkage2")
                 .anyMatch(key ->
                         ("{" + parent.dataWriteGuid + "}").equalsIgnoreCase(parentLocator.get(key)));
     }
 
-    /** Passes on everything in which a differencing disk differs from its parent. */
+    /** Passes each changed range of a differencing disk to the sink. */
     void copyChanges(Sink sink, DoubleConsumer progress) throws IOException {
         int sectorsPerBlock = blockSize / sectorSize;
         // The table has one bitmap entry after each group of blocks.

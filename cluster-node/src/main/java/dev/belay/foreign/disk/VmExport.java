@@ -22,13 +22,19 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.StreamSupport;
 
-/** What the user points at: a description with its files, in a directory or an archive. */
+/**
+ * A VM exported from another hypervisor: a description file and disk files. They are in a
+ * directory, or in an OVA or XVA (XenServer) archive.
+ */
 final class VmExport {
     private static final String HYPER_V_CONFIG_DIRECTORY = "Virtual Machines";
     private static final String XVA_DESCRIPTION = "ova.xml";
     private static final int MAX_DIRECTORY_ENTRIES = 10_000;
 
-    /** Tried in order. Other products leave XML and .conf files next to their descriptions. */
+    /**
+     * The globs are tried in order. XML and .conf come last, because some hypervisors put unrelated
+     * files of these types next to the description.
+     */
     private static final List<String> DESCRIPTION_GLOBS =
             List.of("*.{vmcx,VMCX}", "*.{ovf,vmx,ova,xva}", "*.{xml,XML,conf}");
 
@@ -104,7 +110,7 @@ final class VmExport {
         return new VmExport(file, ovaMembers, ovf.getKey(), readLimited(ovf.getValue()));
     }
 
-    /** One byte more than is allowed, so that the reader can refuse it. */
+    /** Reads up to one byte beyond the limit, so that the parser can detect an oversized file. */
     private static byte[] readLimited(FileSlice source) throws IOException {
         return source.head(VmDescriptionParser.MAX_BYTES + 1);
     }
@@ -164,7 +170,10 @@ final class VmExport {
         return !ovaMembers.isEmpty();
     }
 
-    /** Returns the referenced file, or else its numbered chunks. Empty if there is neither. */
+    /**
+     * Returns the referenced file, or its numbered chunks if the file was split. The list is empty
+     * if nothing is found.
+     */
     List<FileSlice> findParts(String reference) throws IOException {
         var wholeFile = find(reference);
         if (wholeFile.isPresent() || !isOvf(descriptionName)) {
@@ -188,7 +197,10 @@ final class VmExport {
         return chunks;
     }
 
-    /** An OVF's references are relative URLs, but many exporters do not escape them. */
+    /**
+     * Finds a referenced file. An OVF reference is tried both literally and URL-decoded, because
+     * many exporters omit the required URL encoding.
+     */
     Optional<FileSlice> find(String reference) throws IOException {
         var literalMatch = findFile(reference);
         return literalMatch.isEmpty() && isOvf(descriptionName) ? findFile(unescape(reference)) : literalMatch;
@@ -203,7 +215,8 @@ final class VmExport {
     }
 
     /**
-     * Returns the description's directory in its archive, with a final slash unless it is empty.
+     * Returns the archive directory that contains the description, such as {@code vm/}; an empty
+     * string for the top level.
      */
     private String archivePrefix() {
         return descriptionName.substring(0, descriptionName.lastIndexOf('/') + 1);
@@ -218,7 +231,7 @@ final class VmExport {
         return match.isPresent() ? Optional.of(FileSlice.of(match.get())) : Optional.empty();
     }
 
-    /** Returns what an OVF's manifests say about the description and these files. */
+    /** Looks up the checksums of the description and of the given files in the OVF manifests. */
     List<FileChecksum> checksums(Collection<FileSlice> files) throws IOException {
         if (!isOvf(descriptionName)) {
             return List.of();
@@ -235,14 +248,17 @@ final class VmExport {
                             .ifPresent(
                                     usedFile -> checksums.add(new FileChecksum(usedFile, line.getValue())));
                 } catch (ImportException _) {
-                    // The file is outside the export, so it is not one of those in use.
+                    // The file is outside the export, so the import does not use it.
                 }
             }
         }
         return checksums;
     }
 
-    /** Without a manifest of the OVF's name, any counts that does not belong to another OVF. */
+    /**
+     * Returns the manifest that has the same base name as the OVF file. If there is none, returns
+     * all manifests that do not belong to another OVF file.
+     */
     private List<FileSlice> manifests() throws IOException {
         var matchingManifest = find(descriptionName.replaceFirst("...$", "mf"));
         if (matchingManifest.isPresent()) {

@@ -12,9 +12,10 @@ import net.jpountz.xxhash.XXHashFactory;
 import org.apache.commons.codec.digest.DigestUtils;
 
 /**
- * Extracts the disks of an XVA in one pass. A disk is a directory of numbered chunks, each followed
- * by its checksum. A skipped number stands for zeros. An empty chunk only keeps the exporter's
- * connection open: it takes a number, but no space on the disk.
+ * Extracts the disks of an XVA (a XenServer export) in one pass. A disk is a directory of numbered
+ * chunks, each followed by its checksum. A gap in the numbering stands for chunks of zeros. A
+ * zero-length chunk is a keepalive from the exporter: it has a number, but does not advance the
+ * disk offset.
  */
 final class XvaDiskExtractor {
     /** XenServer writes chunks of 1 MiB. */
@@ -47,7 +48,8 @@ final class XvaDiskExtractor {
     }
 
     /**
-     * @param targets by their directories in the archive
+     * Writes each disk to its target file.
+     * @param targets the targets, keyed by the disk's directory in the archive
      */
     static void extract(
             Path archive, Map<String, Target> targets, ImportMonitor monitor, DoubleConsumer progress)
@@ -65,7 +67,8 @@ final class XvaDiskExtractor {
                         TarArchives.normalizeName(entry.get().getName()), tar.readContent(entry.get(), MAX_CHUNK_BYTES));
                 progress.accept(tar.fractionRead());
             }
-            // The last chunk is always exported, even if it has only zeros.
+            // The last chunk is exported even if it is all zeros, so a disk that ends early is
+            // truncated.
             extractor.disks.forEach((directory, disk) -> {
                 if (disk.offset < disk.size) {
                     throw TarArchives.damagedArchiveError(

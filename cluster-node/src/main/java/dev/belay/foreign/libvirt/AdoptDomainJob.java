@@ -23,8 +23,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Takes a shut-off domain of this server's libvirt under Belay's control. Its own files are only
- * read. Blocks.
+ * Adopts a libvirt domain that is defined on this server and is shut off. Afterward, libvirt still
+ * launches the VM, but Belay decides where and when it runs. The domain's disk files are not
+ * modified. {@link #run} blocks.
  */
 public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request request) {
     public record Request(
@@ -125,7 +126,10 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
         }
     }
 
-    /** Another server may have an old file at the same path, which passes all checks. */
+    /**
+     * Warns if a disk that should be on shared storage is on a local file system. Another server
+     * could have an outdated file at the same path, and no check would detect that.
+     */
     private void warnAboutLocalDisks(VmSpec spec) throws IOException {
         for (int index : DiskFiles.writableSharedIndexes(spec)) {
             var file = DiskTransfer.file(spec.disks().get(index));
@@ -166,7 +170,8 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
         try {
             domain.claim(spec, false);
             TrialStart.run(domain, spec, AdoptedVms.trialTpmLauncher(context.staging()));
-            // Somebody may have started it before the hook took effect.
+            // Check again, because someone may have started the domain before Belay's libvirt hook
+            // began to block manual starts.
             requireShutOffWithoutSnapshots(Virsh.local());
             var createRequest =
                     retainedDisks.isPresent()
@@ -178,7 +183,8 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             context.awaitAdoptionState(spec.adopted().orElseThrow().uuid(), true);
         } finally {
             context.staging().releaseDirectory(directory);
-            // Otherwise the periodic tasks clean up, once it is known whether the VM exists.
+            // After the create request is sent, the VM may exist despite a failure here, so cleanup
+            // is left to the periodic tasks.
             if (!vmMayExist) {
                 Directories.delete(directory);
                 domain.abandon();

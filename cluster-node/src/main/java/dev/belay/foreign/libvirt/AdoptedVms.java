@@ -10,11 +10,14 @@ import dev.belay.qemu.replica.LibvirtGuest;
 import java.util.HashMap;
 import java.util.Map;
 
-/** The cluster's adopted VMs, as this node knows them. */
+/**
+ * Looks up the adopted VMs in this node's view of the cluster. An adopted VM is defined and
+ * launched by libvirt, while Belay decides where and when it runs.
+ */
 public final class AdoptedVms {
     private AdoptedVms() {}
 
-    /** Returns a task that brings this server's libvirt up to date with them. */
+    /** Returns a task that synchronizes this server's libvirt domains with the adopted VMs. */
     public static Runnable syncTask(ClusterReader reader, ImportStagingArea staging) {
         return new DomainReconciler(
                         () -> specsByUuid(reader),

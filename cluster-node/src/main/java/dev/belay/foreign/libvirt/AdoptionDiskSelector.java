@@ -9,12 +9,14 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * Keeps a second adoption from silently booting the data of the first one. Blocks.
- *
- * @param choice {@code original}, {@code kept}, or the last epoch of the kept disks
+ * Chooses the disks for a libvirt domain that Belay is about to adopt (take over). If the domain
+ * was adopted before, Belay may have retained copies that are newer than libvirt's files, and the
+ * VM must never silently boot from outdated data. {@link #resolve} blocks.
+ * @param choice the user's choice: {@code original} for libvirt's files, {@code kept} for the
+ * retained disks, or an epoch to select one of several retained sets
  */
 record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) {
-    /** Returns the disks to continue with, or nothing for libvirt's files. */
+    /** Returns the retained disks to use, or empty to use libvirt's files. */
     Optional<RetainedDisks> resolve(LockedDomain domain, VmSpec spec) {
         var definition = DomainDefinition.of(spec);
         if (domain.isAdopted()) {
@@ -26,7 +28,7 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
             return Optional.empty();
         }
         var removedDefinition = domain.removedDefinition();
-        // Belay 0.3.0 did not record the names.
+        // Belay 0.3.0 did not record the VM's former names.
         var names = domain.formerNames().isEmpty() ? List.of(spec.name()) : domain.formerNames();
         var candidates = new ArrayList<RetainedDisks>();
         for (var name : names) {

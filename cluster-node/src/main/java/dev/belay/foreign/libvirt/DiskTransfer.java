@@ -20,12 +20,20 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Copies disks between libvirt's files and Belay's mirrored disks. Blocks. */
+/**
+ * Copies a VM's disks when the VM is handed from libvirt to Belay or back. Belay keeps its own
+ * copies of the disks that it mirrors to a second server. Any method that accesses files blocks.
+ */
 record DiskTransfer(LibvirtJobContext context) {
-    /** The cluster log and running guests may use the same file system. */
+    /**
+     * Space to leave free, because the cluster log and running guests may use the same file system.
+     */
     private static final long RESERVED_BYTES = 256 * QemuImg.MIB;
 
-    /** Decides which disks are mirrored, and measures them. New ones still have libvirt's paths. */
+    /**
+     * Decides which disks will be mirrored, and fills in their sizes. A disk keeps its libvirt path
+     * until it is copied.
+     */
     VmSpec planDisks(VmSpec spec, boolean mirror, Optional<RetainedDisks> retainedDisks) {
         var disks =
                 spec.disks().stream()
@@ -88,7 +96,10 @@ record DiskTransfer(LibvirtJobContext context) {
         return disk;
     }
 
-    /** Returns the VM as a server needs it that gets its mirrored disks from another one. */
+    /**
+     * Removes the paths of the mirrored disks before other servers check the specification. Those
+     * servers receive the disks by replication and do not need the files.
+     */
     static VmSpec withoutMirroredDiskPaths(VmSpec spec) {
         return spec.withDisks(
                 spec.disks().stream()
@@ -109,13 +120,17 @@ record DiskTransfer(LibvirtJobContext context) {
         }
     }
 
-    /** Copies the mirrored disks, and returns the VM that starts from those copies. */
+    /**
+     * Copies the mirrored disks into the directory, and returns a specification that refers to the
+     * copies.
+     */
     VmSpec copyToStaging(VmSpec spec, Path directory) throws IOException {
         var disks = new ArrayList<>(spec.disks());
         runQueued(
                 spec,
                 () -> {
-                    // Other jobs may have used the space meanwhile.
+                    // Check again, because other jobs may have used the space while this job was
+                    // queued.
                     requireSpace(disks, context.staging().settings().disksDir());
                     for (int index : spec.mirroredDiskIndexes()) {
                         disks.set(index, copyToStaging(spec, index, directory));
@@ -135,7 +150,7 @@ record DiskTransfer(LibvirtJobContext context) {
         return disk.withPath(copy.toString()).withFormat("raw");
     }
 
-    /** Writes disk {@code index}, from its path, to a new file that only root can read. */
+    /** Copies the disk with the given index to a new file that only root can read. */
     void copy(VmSpec spec, int index, Path to, String format) throws IOException {
         var disk = spec.disks().get(index);
         long total = totalBytes(spec.disks());
@@ -152,7 +167,8 @@ record DiskTransfer(LibvirtJobContext context) {
                         .toTool()
                         .run(status -> {
                             context.progress().reportBytes(bytesBefore + status.processedBytes(size), total);
-                            // Filling small holes can take more space than was measured.
+                            // The copy can exceed the estimated size, because small holes are
+                            // written as zeros.
                             if (!disk.isInternal() && to.toFile().getUsableSpace() < RESERVED_BYTES) {
                                 throw LibvirtJobContext.refusal(
                                         "The file system of %s is almost full. Free up space."
@@ -166,7 +182,10 @@ record DiskTransfer(LibvirtJobContext context) {
         DurableFile.force(to);
     }
 
-    /** Copies once the server's queue allows it. UEFI variables and a TPM are too small to wait. */
+    /**
+     * Runs the task when the server's queue of bulk jobs has a free slot. The queue is skipped if
+     * only the small UEFI and TPM files are copied.
+     */
     void runQueued(VmSpec spec, Await.Step copyTask) throws IOException {
         if (!mirrorsGuestDisks(spec)) {
             copyTask.run();

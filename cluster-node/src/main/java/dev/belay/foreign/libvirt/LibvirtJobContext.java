@@ -25,7 +25,11 @@ import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
-/** What an adoption, a redefinition and a release have in common. Blocks. */
+/**
+ * The services and checks shared by three jobs: adopting a libvirt domain (putting it under Belay's
+ * control), redefining it, and releasing it back to libvirt. Any method that queries the cluster
+ * blocks.
+ */
 public record LibvirtJobContext(
         ApiContext api,
         Consumer<VmSpec> conflictCheck,
@@ -37,7 +41,7 @@ public record LibvirtJobContext(
     private static final long POLL_MILLIS = 100;
 
     public interface Task {
-        /** Returns the result, for people. */
+        /** Runs the task and returns the result message for the user. */
         String run(LibvirtJobContext context) throws IOException;
     }
 
@@ -54,7 +58,10 @@ public record LibvirtJobContext(
         }
     }
 
-    /** Only for failures that leave the VM as it was. */
+    /**
+     * Creates an error to which {@link #run} appends "Nothing was changed." Use it only while that
+     * statement is true.
+     */
     static HypervisorException refusal(String reason) {
         return new HypervisorException(reason, false);
     }
@@ -71,7 +78,10 @@ public record LibvirtJobContext(
         progress.send(ProgressLine.ofWarning(text));
     }
 
-    /** Fails unless this server, and another one if there is any, has what the VM needs. */
+    /**
+     * Throws unless this server can run the VM. If the cluster has other servers, at least one of
+     * them must also be able to run it.
+     */
     void requireEligibleServers(VmSpec spec) {
         var servers = api.servers();
         var reports =
@@ -111,7 +121,10 @@ public record LibvirtJobContext(
                 report.warnings().forEach(text -> warn(server + ": " + text)));
     }
 
-    /** Waits until this node's view has the change, so that the periodic sync does not undo it. */
+    /**
+     * Waits until this node's view of the cluster shows the adoption or release. With an outdated
+     * view, {@code DomainReconciler} would undo the change in libvirt.
+     */
     void awaitAdoptionState(String uuid, boolean isAdopted) throws IOException {
         if (!Await.until(
                 SERVER_TIMEOUT,

@@ -13,7 +13,10 @@ import dev.belay.qemu.replica.LibvirtGuest;
 import java.io.IOException;
 import java.util.Optional;
 
-/** Takes over what was edited in this server's libvirt. Blocks. */
+/**
+ * Updates the specification of a Belay-managed libvirt VM after the user has edited its domain XML
+ * on this server. {@link #run} blocks.
+ */
 public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
     public String run() throws IOException {
         var adopted = currentSpec.adopted().orElseThrow();
@@ -46,7 +49,8 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
             context.progress().disableCancellation();
             var _ = context.requestSender().apply(currentSpec.name(), new VmInput.ChangeSpec(newSpec, Optional.of(currentSpec)));
             if (newSpec.adopted().equals(currentSpec.adopted())) {
-                // Only the file's spelling differed, so the periodic sync sees nothing to do.
+                // The edit changed only the XML formatting, so DomainReconciler sees no change.
+                // Rewrite the local definition here.
                 domain.redefine(newSpec);
             }
             return "%s now has the definition from %s on all servers."
@@ -54,7 +58,7 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
         }
     }
 
-    /** Keeps Belay's own settings and disks. */
+    /** Combines the edited definition with the settings and disks that Belay manages. */
     private VmSpec merge(VmSpec editedSpec) {
         var nics =
                 editedSpec.nics().stream()
@@ -65,7 +69,8 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
                                                 .findFirst()
                                                 .flatMap(NicSpec::address)))
                         .toList();
-        // A revert changes the generation ID, but not the definition.
+        // Keep the current generation ID. The ID in the XML is outdated if the VM has been reverted
+        // to a snapshot.
         var generationId =
                 editedSpec.hardware()
                         .generationId()
@@ -78,7 +83,10 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
                 .withDisks(editedSpec.disks().stream().map(this::mergeDisk).toList());
     }
 
-    /** A disk is known by libvirt's path, since its device name changes with its bus. */
+    /**
+     * Disks are matched by their libvirt paths, because a device name such as {@code vda} changes
+     * when the disk moves to another bus.
+     */
     private DiskSpec mergeDisk(DiskSpec editedDisk) {
         int index =
                 DomainDefinition.of(currentSpec).disks().stream()

@@ -24,7 +24,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** Gives a stopped VM back to this server's libvirt, with its newest data in new files. Blocks. */
+/**
+ * Hands a stopped VM that Belay adopted from libvirt back to libvirt on this server. Any disks that
+ * Belay mirrors are copied to new files, because libvirt's original files are outdated. {@link
+ * #run} blocks.
+ */
 public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
     private static final Path LIBVIRT_IMAGES_DIR = Path.of("/var/lib/libvirt/images");
     private static final DateTimeFormatter TIMESTAMP_FORMAT =
@@ -79,8 +83,9 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
     }
 
     /**
-     * An edited path would not be replaced, and the VM would boot from its data before the
-     * adoption.
+     * Throws if the user has changed a mirrored disk's path or format in the domain XML. Only the
+     * original paths are replaced with the new files, so the VM would otherwise boot from outdated
+     * data.
      */
     private void requireSameDisks(DomainDefinition definition) {
         var originals = DomainDefinition.of(vm.spec()).disks();
@@ -97,8 +102,8 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
     }
 
     /**
-     * Returns the VM with the path of each disk's newest data. Before a first start, that is its
-     * image.
+     * Returns a specification in which each disk points to its latest data. If the VM has never
+     * started, that data is in the initial image.
      */
     private VmSpec specWithLatestDisks() throws IOException {
         var spec = vm.spec();
@@ -133,7 +138,8 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
     }
 
     /**
-     * @param newFiles receives each new file, by the path that it replaces
+     * Copies the mirrored disks to new files for libvirt.
+     * @param newFiles receives each new file, keyed by the path that it replaces
      */
     private void copyToLibvirt(VmSpec latestSpec, Map<String, Path> newFiles) throws IOException {
         var transfer = new DiskTransfer(context);
@@ -166,7 +172,10 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
         }
     }
 
-    /** libvirt looks for the state in a fixed place, so the old one is renamed. */
+    /**
+     * Restores the TPM state. The state must be at a fixed path, so the outdated file is moved
+     * aside first.
+     */
     private static void restoreTpm(Path tpmDisk, Path stateFile, String timestamp) throws IOException {
         var state =
                 TpmSlots.load(Files.readAllBytes(tpmDisk))

@@ -13,10 +13,11 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * The mirrored disks that an earlier adoption of a VM left in Belay.
- *
- * @param vm the name that it had
- * @param originals libvirt's files at that time, which Belay did not update
+ * The disk copies that remain from an earlier adoption of a libvirt domain, that is, from a period
+ * in which Belay managed the domain.
+ * @param vm the VM's name during that adoption
+ * @param originals the libvirt disks from which the copies were made; they lack everything that the
+ * VM wrote since
  */
 record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> originals) {
     static RetainedDisks of(VmName vm, OrphanedDisks orphanedDisks, DomainDefinition formerDefinition) {
@@ -30,14 +31,16 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
     }
 
     /**
-     * Whether the VM names a file that these disks replaced. A release changes all but the TPM's.
+     * Returns whether the specification still refers to one of the outdated original files. A VM
+     * that is handed back to libvirt gets up-to-date files under new paths, but the TPM file keeps
+     * its path. The TPM is therefore ignored unless it is the only retained disk.
      */
     boolean supersedesFilesOf(VmSpec spec) {
         return spec.disks().stream()
                 .anyMatch(disk -> indexOfOriginal(disk) >= 0 && (!disk.isTpm() || originals.size() == 1));
     }
 
-    /** Fails unless the VM has a place for each of these disks. */
+    /** Fails unless every retained disk corresponds to a disk in the specification. */
     void requireAllIn(VmSpec spec) {
         if (originals.size() != orphanedDisks.disks().size()
                 || spec.disks().stream().filter(disk -> indexOfOriginal(disk) >= 0).count()
@@ -47,7 +50,8 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
     }
 
     /**
-     * Returns the disk that replaced this file. Device names change with the bus, so paths count.
+     * Returns the retained copy of a libvirt disk. Disks are matched by path, because a device name
+     * such as {@code vda} changes when the disk moves to another bus.
      */
     Optional<DiskSpec> replacementFor(DiskSpec libvirtDisk) {
         return Optional.of(indexOfOriginal(libvirtDisk)).filter(index -> index >= 0).map(orphanedDisks.disks()::get);

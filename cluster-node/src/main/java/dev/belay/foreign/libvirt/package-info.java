@@ -1,4 +1,4 @@
-/** Moves VMs between plain libvirt and Belay's control. */
+/** Transfers control of VMs between plain libvirt and Belay. */
 @NullMarked
 package dev.belay.foreign.libvirt;
 

@@ -27,7 +27,10 @@ import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A backup in progress. Closing its job cancels it and leaves nothing behind. */
+/**
+ * A running backup of a VM's disks. Closing its {@link ProgressJob} cancels the backup and removes
+ * the partial files.
+ */
 public final class Backup {
     private static final Logger log = LoggerFactory.getLogger(Backup.class);
 
@@ -46,7 +49,7 @@ public final class Backup {
     private final ProgressStream reporter = progressJob.reporter();
     private final CompletableFuture<BulkQueue.Slot> queueSlot = new CompletableFuture<>();
 
-    /** Why it was aborted; empty if it was not. */
+    /** Empty unless the backup was aborted. */
     private volatile String abortReason = "";
 
     private volatile boolean isPruning;
@@ -54,7 +57,7 @@ public final class Backup {
     private volatile TimeMark lastProgressAt = TimeMark.now();
     private TimeMark lastTouchedAt = TimeMark.now();
 
-    /** Finds the disks, once the target is known to work. */
+    /** Locates the disks to back up. Called after the target directory has been checked. */
     public interface SourceOpener {
         BackupSource open() throws IOException;
     }
@@ -77,10 +80,9 @@ public final class Backup {
     }
 
     /**
-     * Returns once the point in time is fixed. A hanging target blocks the calling thread, which
-     * should not be a virtual one.
-     *
-     * @param onEarlyFailure runs if this fails before there is a source to release
+     * Starts a backup, and returns once the state of the disks has been captured. Call this on a
+     * platform thread, because unresponsive backup storage can block it indefinitely.
+     * @param onEarlyFailure runs if this method fails before {@code opener} has returned a source
      */
     public static Backup start(
             QemuSettings settings,
@@ -109,9 +111,9 @@ public final class Backup {
     }
 
     /**
-     * Removes a snapshot that an earlier process of the node left. Returns at once.
-     *
-     * @param isNewBackupRunning whether there is a new backup, which does that itself
+     * Starts a background task that removes any snapshot left by an earlier node process.
+     * @param isNewBackupRunning whether a new backup has started; if so, that backup removes the
+     * stale snapshot instead
      */
     public static void removeStaleSnapshot(Replica replica, BooleanSupplier isNewBackupRunning) {
         SnapshotHandle.removeStale(replica, isNewBackupRunning);
@@ -121,7 +123,10 @@ public final class Backup {
         return new ProgressChannel(progressJob);
     }
 
-    /** Whether it may still remove older backups, which it does after releasing the disks. */
+    /**
+     * Returns whether this backup may still prune older backups. Pruning happens after the VM's
+     * disks have been released.
+     */
     public boolean isActive() {
         return !isFinished && (abortReason.isEmpty() || isPruning);
     }
@@ -164,13 +169,14 @@ public final class Backup {
                                 bytesRead.total());
                     });
             reporter.reportPercent(100);
-            // Retention cannot be canceled once it has begun.
+            // Pruning cannot be canceled once it has begun.
             isPruning = true;
             var pruned =
                     abortReason.isEmpty()
                             ? writer.prune(guard)
                             : new BackupSeries.PruneResult(List.of(), List.of());
-            // Set before the last line, because the client's next request may follow at once.
+            // Set the flag before reporting the result, because the client may send its next
+            // request immediately.
             isFinished = true;
             reportSuccess(pruned);
         } catch (IOException | RuntimeException e) {
@@ -195,7 +201,10 @@ public final class Backup {
                 });
     }
 
-    /** A hung mount blocks the backup's own thread, so this one frees what others wait for. */
+    /**
+     * Cancels the backup if it stalls, so that its queue slot and the VM's disks are released. Runs
+     * on a separate thread, because a hung mount blocks the backup's own thread.
+     */
     private void watchForStall() {
         try {
             while (!runExited.await(1, TimeUnit.SECONDS)) {
@@ -213,7 +222,7 @@ public final class Backup {
         }
     }
 
-    /** Notes that the work goes on, and ends it if it was aborted. */
+    /** Records that the backup is making progress, and throws if it has been aborted. */
     private void heartbeat() {
         if (!abortReason.isEmpty()) {
             throw new HypervisorException(abortReason, false);
@@ -255,7 +264,7 @@ public final class Backup {
     private static String describeFailure(BackupJob job, Exception failure) {
         var reason = String.valueOf(failure.getMessage());
         var target = Path.of(job.parameters().directory()).resolveSibling("");
-        // Neither Java nor qemu-img reports the error number.
+        // Match on the text, because neither Java nor qemu-img exposes errno.
         if (reason.contains("No space left") || reason.contains("quota exceeded")) {
             return "Not enough free space in %s on %s. Free up space or choose another directory. Older backups are removed only after the new one is complete."
                     .formatted(target, job.disks().server());
@@ -265,7 +274,6 @@ public final class Backup {
                 : reason;
     }
 
-    /** The client is gone, or has read the last line. */
     private void cancel() {
         abort("The backup was canceled.");
         var _ = queueSlot.thenAccept(BulkQueue.Slot::close);

@@ -16,11 +16,12 @@ import java.util.TreeMap;
 import java.util.function.LongConsumer;
 
 /**
- * Copies the disks into a backup. The earlier backups of its chain are verified at the same time,
- * so that the snapshot is not held for a separate pass over them. Blocks.
+ * Copies a VM's disks into a backup. An incremental backup depends on a chain of earlier backups,
+ * which must be verified. Verification runs in parallel with the copy, so that the VM's disk
+ * snapshot can be released sooner. All methods block.
  */
 final class BackupCopy {
-    /** The percentage at which the disks are copied. The rest is for the checksums. */
+    /** The copy's share of the reported progress. The remainder is for the checksums. */
     static final int COPY_PHASE_PERCENT = 90;
 
     private record Disk(String name, RawDisk source, DataMap dataMap) {}
@@ -30,7 +31,10 @@ final class BackupCopy {
     private final ProgressStream reporter;
     private final Runnable checkCanceled;
 
-    /** Calls {@code checkCanceled} several times a second, which throws to cancel the work. */
+    /**
+     * Creates the copy job.
+     * @param checkCanceled called several times a second; throws to cancel the work
+     */
     BackupCopy(QemuSettings settings, BackupWriter writer, ProgressStream reporter, Runnable checkCanceled) {
         this.writer = writer;
         this.images = new BackupImages(settings, checkCanceled);
@@ -52,14 +56,18 @@ final class BackupCopy {
         }
     }
 
-    /** Returns the damage to the chain, which makes what was copied worthless. */
+    /**
+     * Returns a description of the damage if an earlier backup is corrupt. In that case the new
+     * incremental copy is unusable.
+     */
     private Optional<String> copyAndVerifyChain(List<Disk> disks) throws IOException {
         try (var chainCheck = new BackgroundVerification(writer::verifyParent)) {
             boolean changed;
             try {
                 changed = copy(disks);
             } catch (HypervisorException e) {
-                // qemu-img may have been the first to run into the damage.
+                // The copy may have failed because the chain is damaged. Rethrow only if the chain
+                // is intact.
                 return Optional.of(chainCheck.await(this::reportVerification).orElseThrow(() -> e));
             }
             var damage = chainCheck.await(this::reportVerification);
@@ -75,7 +83,7 @@ final class BackupCopy {
         reporter.reportBytes(COPY_PHASE_PERCENT, bytes.done(), bytes.total());
     }
 
-    /** Returns whether any disk differs from its base. */
+    /** Copies the disks, and returns whether any disk has changed since the previous backup. */
     private boolean copy(List<Disk> disks) throws IOException {
         long total = disks.stream().mapToLong(disk -> disk.dataMap().dataBytes()).sum();
         long copied = 0;

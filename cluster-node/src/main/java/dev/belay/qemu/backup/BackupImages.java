@@ -9,9 +9,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.function.LongConsumer;
 
-/** Writes the compressed images of a backup with qemu-img. Blocks. */
+/** Writes the compressed images of a backup with qemu-img. All methods block. */
 final class BackupImages {
-    /** Up to here, qcow2's tables can address 4 KiB clusters. */
+    /** The largest disk that qcow2's tables can address with 4 KiB clusters. */
     private static final long SMALL_CLUSTER_MAX_DISK_BYTES = 4L << 40;
 
     private static final String ZSTD = "compression_type=zstd";
@@ -19,7 +19,10 @@ final class BackupImages {
     private final QemuSettings settings;
     private final Runnable checkCanceled;
 
-    /** Calls {@code checkCanceled} several times a second, which throws to cancel the work. */
+    /**
+     * Creates the image writer.
+     * @param checkCanceled called several times a second; throws to cancel the work
+     */
     BackupImages(QemuSettings settings, Runnable checkCanceled) {
         this.settings = settings;
         this.checkCanceled = checkCanceled;
@@ -36,7 +39,10 @@ final class BackupImages {
         return map;
     }
 
-    /** Saves a whole disk, and reports how many of its data bytes are done. */
+    /**
+     * Saves a whole disk.
+     * @param progress receives the number of data bytes saved so far
+     */
     void save(RawDisk disk, DataMap dataMap, Path target, LongConsumer progress) throws IOException {
         var convert =
                 command("convert", "-p", "-U", "-c", "-o", ZSTD, "-t", "writeback")
@@ -45,10 +51,9 @@ final class BackupImages {
     }
 
     /**
-     * Saves only what differs from an earlier image. It compares, because dirty bitmaps do not
-     * survive a failover.
-     *
-     * @param base relative to the new file
+     * Saves only the blocks that differ from an earlier image. This compares the contents instead
+     * of using QEMU's dirty bitmaps, because those do not survive a failover.
+     * @param base the path of the earlier image, relative to the new file's directory
      * @return whether anything differs
      */
     boolean saveChanges(RawDisk disk, DataMap dataMap, Path base, Path target, LongConsumer progress)
@@ -60,7 +65,8 @@ final class BackupImages {
         var rangeImage = Path.of(target + ".ranges.qcow2");
         try {
             var source = RangeImage.write(rangeImage, disk, dataMap.size(), chunks, base);
-            // Guests write 4 KiB blocks; larger clusters would save their neighbors, too.
+            // Guests write 4 KiB blocks. With larger qcow2 clusters, unchanged neighboring blocks
+            // would be saved too.
             var options = ZSTD + (dataMap.size() <= SMALL_CLUSTER_MAX_DISK_BYTES ? ",cluster_size=4096" : "");
             var create =
                     command("create", "-q", "-u", "-f", "qcow2", "-o", options, "-F", "qcow2")
@@ -72,7 +78,8 @@ final class BackupImages {
                             .with("-b", base.toString(), target.toString())
                             .toTool(),
                     status -> {
-                        // rebase counts only what it compares, but as a part of the whole disk.
+                        // qemu-img rebase reports the compared bytes as a fraction of the whole
+                        // disk, although it compares only part of the disk. Rescale that fraction.
                         double fractionDone = Math.min(1, (double) status.processedBytes(dataMap.size()) / comparedBytes);
                         progress.accept((long) (fractionDone * dataMap.dataBytes()));
                     });
@@ -93,7 +100,8 @@ final class BackupImages {
                     listener.onProgress(status);
                 });
         if (!result.isSuccess()) {
-            // Each request in flight repeats the first error.
+            // Report only the first line, because qemu-img repeats the error for each pending I/O
+            // request.
             throw new HypervisorException(
                     "The disk could not be saved: "
                             + result.output()

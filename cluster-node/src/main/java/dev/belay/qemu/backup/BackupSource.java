@@ -5,20 +5,22 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** A VM's mirrored disks as they were at one point in time. */
+/** Provides a point-in-time view of a VM's disks for a backup to read. */
 public interface BackupSource {
     /**
-     * Fixes the point in time.
-     *
-     * @param onUnavailable gets the reason if the disks cannot be provided any longer
+     * Captures the point-in-time state of the disks.
+     * @param onUnavailable receives the reason if the disks later become unavailable
      * @return the disks by name
      */
     Map<String, RawDisk> open(Consumer<String> onUnavailable) throws IOException;
 
-    /** Fails if what was read so far may not be from that point in time. */
+    /** Throws if the data read so far may not match the captured state. */
     void requireUnchanged();
 
-    /** Explains a failed copy, if this source is the cause. Call it before {@link #release}. */
+    /**
+     * Returns why the backup's copy failed, if this source caused the failure. Must be called
+     * before {@link #release}.
+     */
     default Optional<String> diagnose() {
         return Optional.empty();
     }
@@ -26,6 +28,9 @@ public interface BackupSource {
     /** Returns the VM's priority. */
     int priority();
 
-    /** Releases the disks. May be called repeatedly, and without {@link #open}. */
+    /**
+     * Releases the disks. This method is idempotent, and is safe to call even if {@link #open} was
+     * never called.
+     */
     void release();
 }

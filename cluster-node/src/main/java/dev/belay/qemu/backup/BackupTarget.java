@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Checks that the directory for backups is usable, and still on the storage where earlier ones
- * went. Blocks.
+ * Checks that the backup directory is usable and still on the same storage as earlier backups.
+ * {@link #check} is a blocking call.
  */
 final class BackupTarget {
 
@@ -21,12 +21,13 @@ final class BackupTarget {
 
     /**
      * A mounted file system.
-     *
-     * @param fileSystem its type and source, and the subdirectory of a bind mount
+     * @param point the mount point
+     * @param fileSystem the type and source; for a bind mount, also the mounted subdirectory
      */
     record Mount(String point, String fileSystem) {
         /**
-         * Finds the mount that holds a path without links, in the lines of /proc/self/mountinfo.
+         * Finds the mount that contains a symlink-free path, given the lines of
+         * /proc/self/mountinfo.
          */
         static Mount of(Path path, List<String> mountInfo) {
             var bestMatch = new Mount("/", "unknown");
@@ -54,9 +55,11 @@ final class BackupTarget {
         }
     }
 
-    /** Returns the target's mount, or fails with the cause and the next step. */
+    /**
+     * Returns the target's mount, or throws an exception that states the problem and its remedy.
+     */
     static Mount check(Path target, BackupJob job) throws IOException {
-        // Looking inside triggers an automount.
+        // Appending "." triggers an automount, which checking the directory itself would not.
         if (!target.isAbsolute() || !Files.isDirectory(target.resolve("."))) {
             throw unusableTargetError(
                     "directory %s does not exist. Mount the backup storage or create the directory"

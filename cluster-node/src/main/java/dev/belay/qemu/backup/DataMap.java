@@ -5,11 +5,11 @@ import dev.belay.replica.HypervisorException;
 import java.util.BitSet;
 
 /**
- * Where an image may hold anything but zeros. It takes 64 KiB per TiB, however many holes there
- * are.
+ * Records which chunks of a disk image may hold nonzero data. The bitmap takes 64 KiB per TiB,
+ * regardless of fragmentation.
  */
 final class DataMap {
-    /** The largest cluster size of qcow2, 2 MiB. */
+    /** A chunk is 2 MiB, the largest cluster size that qcow2 supports. */
     static final int CHUNK_BITS = 21;
 
     private final BitSet chunks = new BitSet();
@@ -19,7 +19,8 @@ final class DataMap {
     /** Adds the next extent that {@code qemu-img map} reports. */
     void add(JsonNode extent) {
         long length = extent.path("length").asLong();
-        // A gap would silently be left out of the backup.
+        // Extents must be contiguous, because data in a gap would silently be left out of the
+        // backup.
         if (extent.path("start").asLong(-1) != size || length <= 0) {
             throw new HypervisorException("qemu-img reported an invalid extent: " + extent, true);
         }
@@ -42,7 +43,7 @@ final class DataMap {
         return dataBytes;
     }
 
-    /** Returns the chunks of this image in which it or the other one has data. */
+    /** Returns the chunks in which either image has data, limited to the size of this image. */
     BitSet union(DataMap other) {
         var union = other.chunks.get(0, chunkAt(size - 1) + 1);
         union.or(chunks);

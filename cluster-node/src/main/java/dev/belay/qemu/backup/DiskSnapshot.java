@@ -16,32 +16,40 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * Disks of a storage daemon as they were at one moment, while they go on being written. What is
- * overwritten is copied first, to a file that nobody sees and that is gone with the daemon.
+ * A point-in-time view of the disks in a QEMU storage daemon, while the guest keeps writing to
+ * them. Before a block is overwritten, QEMU copies it to a scratch file. That file is unlinked, so
+ * it disappears when the daemon exits.
+ *
+ * <p>These are QEMU's block nodes for disk 0. Guest writes enter at {@code leg0}, and {@code lock0}
+ * leads to the disk file.
  *
  * <pre>
- *  before, after   leg0 (raw) → lock0
- *  meanwhile       leg0 (raw) → cbw0 (copy-before-write) → lock0, kept0
- *                  snap0 (snapshot-access) → cbw0
+ *  without snapshot   leg0 (raw) → lock0
+ *  with snapshot      leg0 (raw) → cbw0 (copy-before-write) → lock0, kept0 (scratch file)
+ *                     snap0 (snapshot-access) → cbw0
  * </pre>
  *
- * <p>When that file cannot take more, the snapshot breaks, and no writer notices. Blocks.
+ * <p>If the scratch file cannot be written, the snapshot becomes unreadable, but the guest's writes
+ * still succeed. All instance methods block.
  */
 final class DiskSnapshot {
     private static final Duration QMP_TIMEOUT = Duration.ofSeconds(10);
 
-    /** Others wait while the moment is taken, a takeover perhaps. */
+    /**
+     * Short, because taking the snapshot delays all other operations on the VM, including a
+     * failover.
+     */
     private static final Duration SNAPSHOT_TIMEOUT = Duration.ofSeconds(2);
 
     /**
-     * A write that waits this many seconds for its copy breaks the snapshot. That outlasts a busy
-     * disk, and is below the 30 s after which Linux guests time out.
+     * If saving an old block takes this long, QEMU invalidates the snapshot and lets the guest's
+     * write proceed. The value tolerates a busy disk, but is below the 30 s I/O timeout of Linux
+     * guests.
      */
     private static final int COPY_BEFORE_WRITE_TIMEOUT_SECONDS = 20;
 
     private final Supplier<QmpClient> daemon;
 
-    /** By their numbers in the specification. */
     private final List<Integer> diskIndexes;
 
     DiskSnapshot(Supplier<QmpClient> daemon, List<Integer> diskIndexes) {
@@ -49,15 +57,14 @@ final class DiskSnapshot {
         this.diskIndexes = diskIndexes;
     }
 
-    /** Under which name the disk can be read from the daemon's NBD server. */
+    /** Returns the name of the disk's snapshot on the daemon's NBD server. */
     static String exportName(int diskIndex) {
         return "snap" + diskIndex;
     }
 
     /**
-     * Makes all that the moment needs, so that it takes one command only.
-     *
-     * @param scratchFile a name that is free for a file with old bytes, on a local disk
+     * Creates the block nodes in advance, so that {@link #take} needs only one command.
+     * @param scratchFile an unused path on a local disk
      */
     void prepare(Path scratchFile) throws IOException {
         remove();
@@ -66,12 +73,12 @@ final class DiskSnapshot {
         }
     }
 
-    /** All disks are of the same moment, which is now. */
+    /** Takes the snapshot of all disks atomically. */
     void take() {
         reopen("cbw", SNAPSHOT_TIMEOUT);
     }
 
-    /** Lets the disks be read as they were then. */
+    /** Exports the snapshot over NBD. */
     void addExports() {
         for (var diskIndex : diskIndexes) {
             run("blockdev-add", blockNodeOptions("snapshot-access", exportName(diskIndex)).put("file", "cbw" + diskIndex));
@@ -112,7 +119,10 @@ final class DiskSnapshot {
                                 "The storage daemon has no disk " + diskIndex + ".", false));
     }
 
-    /** Takes away all that is left of a snapshot, also of one by an earlier process of the node. */
+    /**
+     * Removes the snapshot's exports and block nodes, even if they were created before Belay
+     * restarted.
+     */
     void remove() {
         for (var diskIndex : diskIndexes) {
             if (queryExportIds().contains(exportName(diskIndex))) {
@@ -141,7 +151,10 @@ final class DiskSnapshot {
         }
     }
 
-    /** In one command, so that it is one moment for all disks. */
+    /**
+     * Points each disk's top block node at a different child. A single command covers all disks, so
+     * the switch is atomic.
+     */
     private void reopen(String childPrefix, Duration timeout) {
         var arguments = QmpClient.arguments();
         var options = arguments.putArray("options");

@@ -11,8 +11,8 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * Reads the disk files of a stopped VM. It takes no lock, so a backup never delays a start: the
- * backup fails instead.
+ * Reads the disk files of a stopped VM. The files are not locked, so the VM can start at any time.
+ * If it does, the backup fails.
  */
 public final class OfflineSource implements BackupSource {
     private final Map<String, Path> files;
@@ -22,7 +22,8 @@ public final class OfflineSource implements BackupSource {
     private final AtomicBoolean released = new AtomicBoolean();
 
     /**
-     * @param files by disk name; nothing may have them open now
+     * Records the files' attributes, to detect later changes.
+     * @param files the disk files by disk name; no process may have them open
      */
     public OfflineSource(Map<String, Path> files, int priority, Runnable onRelease)
             throws IOException {

@@ -10,14 +10,17 @@ import java.util.BitSet;
 import java.util.Map;
 
 /**
- * Writes a temporary qcow2 image that shows chosen chunks of a raw disk over an earlier backup. It
- * holds only tables; the disk is its external data file.
+ * Writes a temporary qcow2 image that combines a raw disk with an earlier backup: selected chunks
+ * come from the disk, and the rest from the backup. The image holds only metadata and uses the disk
+ * as its external data file.
  *
- * <p>{@code qemu-img rebase} reads and compares even holes. But if the old backing file is itself
- * based on the new one, it compares only what is allocated in between: these chunks.
+ * <p>Its purpose is to speed up {@code qemu-img rebase}, which normally compares the old and new
+ * backing files in full, including holes. Here the old backing file is this image, and the new
+ * backing file is the earlier backup. Because this image is layered on that backup, rebase compares
+ * only the clusters that this image allocates: the selected chunks.
  *
- * <p>The clusters are the header, an empty refcount table (the image is only read), the L1 table
- * and the L2 tables. See docs/interop/qcow2 in QEMU.
+ * <p>The file consists of the header, the refcount table, the L1 table and the L2 tables. The
+ * refcount table can stay empty because QEMU only reads the image. See docs/interop/qcow2 in QEMU.
  */
 final class RangeImage {
     private static final long CLUSTER_BYTES = 1L << DataMap.CHUNK_BITS;
@@ -34,9 +37,8 @@ final class RangeImage {
     private RangeImage() {}
 
     /**
-     * Writes the image, and returns the name under which qemu-img opens it.
-     *
-     * @param base a qcow2 image, relative to the new file
+     * Writes the image, and returns the {@code json:} file name to pass to qemu-img.
+     * @param base the path of the earlier backup's image, relative to the new file's directory
      */
     static String write(Path file, RawDisk disk, long size, BitSet chunks, Path base)
             throws IOException {

@@ -11,7 +11,10 @@ import java.util.Map;
  * @param options QEMU's block device options
  */
 public record RawDisk(Map<String, Object> options) {
-    /** Takes no lock, which would keep the VM from starting. */
+    /**
+     * Returns a disk that is read from a file without locking, since a lock would keep the VM from
+     * starting.
+     */
     static RawDisk file(Path file) {
         return ofProtocol(Map.of("driver", "file", "filename", file.toString(), "locking", "off"));
     }
@@ -25,7 +28,7 @@ public record RawDisk(Map<String, Object> options) {
         return new RawDisk(Map.of("driver", "raw", "file", protocol));
     }
 
-    /** Returns the name under which qemu-img opens it. */
+    /** Returns the {@code json:} file name to pass to qemu-img. */
     String jsonFileName() throws IOException {
         return "json:" + StoredJson.MAPPER.writeValueAsString(options);
     }

@@ -15,12 +15,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a snapshot as long as somebody needs it, and takes it away for certain: otherwise guests
- * would go on copying old bytes until the disk is full. It also ends when little room is left, for
- * guests need that more.
+ * Holds a {@link DiskSnapshot} until it is released, and then ensures its removal. A forgotten
+ * snapshot would keep saving overwritten blocks until the disk is full. The snapshot is removed
+ * early if free space runs low, because guests take precedence.
  *
- * <p>A disk that stands still holds up the thread that asks it. So this has threads of its own, and
- * none of the virtual ones, which all VMs share.
+ * <p>This class uses platform threads, because a stalled disk would block the virtual thread
+ * carriers that all VMs share.
  */
 final class SnapshotHandle {
     private static final Logger log = LoggerFactory.getLogger(SnapshotHandle.class);
@@ -36,8 +36,9 @@ final class SnapshotHandle {
     private final CountDownLatch released = new CountDownLatch(1);
 
     /**
-     * @param onLowSpace hears why the snapshot ends early
-     * @param onRemoved is run once nothing of it is left
+     * Starts holding the snapshot.
+     * @param onLowSpace receives the reason if the snapshot is removed early
+     * @param onRemoved runs after the snapshot has been removed
      */
     SnapshotHandle(
             QemuSettings settings,
@@ -53,7 +54,7 @@ final class SnapshotHandle {
         Thread.ofPlatform().daemon().name("snapshot-" + replica.runRight().vm()).start(this::holdUntilReleased);
     }
 
-    /** Nobody needs it any more. Returns at once. */
+    /** Triggers the snapshot's removal and returns immediately. */
     void release() {
         released.countDown();
     }
@@ -68,7 +69,10 @@ final class SnapshotHandle {
         }
     }
 
-    /** Returns when the latch opens, or when guests are about to run out of space. */
+    /**
+     * Polls the free disk space until the latch is counted down. If space runs low, calls {@code
+     * onLowSpace} and returns early.
+     */
     static void watchFreeSpace(
             QemuSettings settings, CountDownLatch stopSignal, Consumer<String> onLowSpace) {
         try {
@@ -88,7 +92,7 @@ final class SnapshotHandle {
         onRemoved.run();
     }
 
-    /** Takes away what an earlier process of the node left, unless somebody begins anew. */
+    /** Removes a snapshot left by an earlier node process, unless a new backup starts first. */
     static void removeStale(Replica replica, BooleanSupplier isNewBackupRunning) {
         var diskIndexes = replica.manifest().spec().mirroredDiskIndexes();
         if (!diskIndexes.isEmpty()) {
@@ -100,7 +104,10 @@ final class SnapshotHandle {
         }
     }
 
-    /** Tries until it succeeds. With the replica all of it ends. */
+    /**
+     * Retries the removal until it succeeds. Stops early if a new backup starts or the VM's
+     * processes exit, because either event also discards the snapshot.
+     */
     private static void removeWithRetries(DiskSnapshot snapshot, Replica replica, BooleanSupplier isNewBackupRunning) {
         boolean warned = false;
         while (replica.isRunning() && !isNewBackupRunning.getAsBoolean()) {

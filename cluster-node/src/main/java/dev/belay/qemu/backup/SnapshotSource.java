@@ -15,9 +15,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
-/** Reads the disks of a running replica through a snapshot in its storage daemon. */
+/**
+ * Reads the disks of a running VM, or of its mirror, through a snapshot in the QEMU storage daemon.
+ */
 public final class SnapshotSource implements BackupSource {
-    /** Runs an action while nothing else happens to the VM's disks. */
+    /** Runs an action while all other operations on the VM's disks are locked out. */
     public interface ExclusiveExecutor {
         void run(Runnable action) throws IOException;
     }
@@ -30,7 +32,8 @@ public final class SnapshotSource implements BackupSource {
     private final CompletableFuture<String> abortReason = new CompletableFuture<>();
 
     /**
-     * @param onRelease runs once, when the snapshot is gone
+     * Creates a source whose snapshot is taken by {@link #open}.
+     * @param onRelease runs once, after the snapshot has been removed
      */
     public SnapshotSource(
             QemuSettings settings, Replica replica, ExclusiveExecutor executor, Runnable onRelease) {
@@ -72,8 +75,10 @@ public final class SnapshotSource implements BackupSource {
         if (!replica.isRunning()) {
             throw new HypervisorException(interruptedMessage(), false);
         }
-        // Reading a broken snapshot fails by itself, but the daemon does not see fast-path writes.
-        // A mirror gets a QEMU when its guest migrates here.
+        // A broken snapshot needs no check, because reading it fails. However, with the fastPath
+        // option QEMU writes directly to the disk file, which changes the snapshot unnoticed. A
+        // mirror is safe only while it has no QEMU, and it gets a QEMU if the guest migrates to
+        // this server.
         var manifest = replica.manifest();
         if (manifest.qemu().isPresent()
                 && manifest.spec().disks().stream()

@@ -13,13 +13,13 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.IntStream;
 
-/** Which firmware can boot a disk, judging by its partition table. */
+/** Classifies a disk by the firmware that can boot it, based on its partition table. */
 public enum BootLayout {
-    /** An EFI system partition, and no boot code in the MBR. */
+    /** The disk has an EFI system partition (ESP), and its MBR has no boot code. */
     UEFI_ONLY,
-    /** The MBR has boot code, but no partition that it could boot. */
+    /** The disk has an ESP and MBR boot code, but no BIOS-bootable partition. */
     PROBABLY_UEFI_ONLY,
-    /** Boot code, and no partition that UEFI could read. */
+    /** The disk has MBR boot code, and no partition that UEFI could boot from. */
     BIOS_ONLY,
     EITHER_OR_UNKNOWN;
 
@@ -35,7 +35,7 @@ public enum BootLayout {
     private static final String ESP_GUID = "c12a7328-f81f-11d2-ba4b-00a0c93ec93b";
     private static final String BIOS_BOOT_GUID = "21686148-6449-6e6f-744e-656564454649";
 
-    /** Reads the start of an image. Blocks. */
+    /** Determines the layout from the start of an image. This method blocks. */
     public static BootLayout of(QemuSettings settings, String image, String format) {
         try {
             var head = Files.createTempFile("belay-boot", ".raw");
@@ -100,7 +100,10 @@ public enum BootLayout {
         return entry.slice(0, 16).equals(ByteBuffer.wrap(UefiVariables.guid(type)));
     }
 
-    /** Tells why this firmware will not boot the disk; the text follows "The disk". */
+    /**
+     * Returns why this firmware cannot boot the disk, or empty if no problem is known. The text
+     * starts with a verb, so the caller must prepend the disk's name.
+     */
     public Optional<String> mismatch(Firmware firmware) {
         boolean isBios = firmware == Firmware.BIOS;
         return switch (this) {

@@ -7,22 +7,32 @@ import java.util.concurrent.CancellationException;
 import java.util.function.Consumer;
 
 /**
- * Limits how many jobs read or write whole disks on one server at a time.
+ * Limits the number of concurrent bulk jobs on this server. A bulk job reads or writes whole disks.
  *
- * <p>Jobs start by urgency, then by their VM's priority, then in order of arrival. A job may take
- * hours and is never interrupted, so it does not hold up work that outranks it.
+ * <p>Jobs are ranked by urgency and then by their VM's priority. Jobs of equal rank start in order
+ * of arrival. A running job may take hours and is never interrupted, so a higher-ranked job starts
+ * alongside it instead of waiting.
  */
 public final class BulkQueue {
-    /** A job waits while this many of the same or a higher rank are running. */
+    /** A job must wait if this many running jobs have the same or a higher rank. */
     private static final int MAX_PER_RANK = 2;
 
-    /** Bounds the memory that is used when jobs arrive in order of rising priority. */
+    /**
+     * Limits memory use. Without this cap, every job would start immediately if each had a higher
+     * priority than the last.
+     */
     private static final int MAX_PER_URGENCY = 3;
 
-    /** Less takes seconds, and should not wait behind jobs that take hours. */
+    /**
+     * Smaller jobs bypass the queue. They take seconds and should not wait behind jobs that take
+     * hours.
+     */
     private static final long MIN_QUEUED_BYTES = 1L << 30;
 
-    /** An installer ISO or a cloud image should not wait for hours behind backups. */
+    /**
+     * The bypass threshold for background jobs. It is higher, so that importing an installer ISO or
+     * a cloud image does not wait for hours behind backups.
+     */
     private static final long MIN_QUEUED_BACKGROUND_BYTES = 8L << 30;
 
     private static final long POLL_MILLIS = 100;
@@ -31,9 +41,9 @@ public final class BulkQueue {
             Comparator.<Slot, Urgency>comparing(slot -> slot.urgency)
                     .thenComparingInt(slot -> -slot.priority);
 
-    /** What depends on a job, the most urgent first. */
+    /** The urgency of a job, from highest to lowest. */
     public enum Urgency {
-        /** The VM's server may be shutting down. */
+        /** Most urgent, because the source server may be waiting to shut down. */
         MIGRATION,
         /** A VM cannot start until the job is done. */
         START,
@@ -47,11 +57,11 @@ public final class BulkQueue {
     private final List<Slot> running = new ArrayList<>();
 
     /**
-     * Blocks until the job may run. The caller closes the slot when the job ends.
-     *
-     * @param jobKind the kind of job, such as "backups". Users who may not see its VM are shown this
-     * @param whileWaiting gets the names of the running jobs several times a second, and throws to
-     *     leave the queue
+     * Blocks until the job may run. The caller must close the slot when the job ends.
+     * @param jobKind a generic label such as "backups"; it is shown even to users who have no
+     * access to the job's VM
+     * @param whileWaiting receives the labels of the running jobs several times a second; it can
+     * throw to cancel the wait
      * @throws CancellationException if the thread is interrupted
      */
     public Slot enter(Urgency urgency, int priority, String jobKind, Consumer<String> whileWaiting) {
@@ -109,7 +119,7 @@ public final class BulkQueue {
         return sameOrHigherRank < MAX_PER_RANK && sameUrgency < MAX_PER_URGENCY;
     }
 
-    @SuppressWarnings("WaitNotInLoop") // The caller loops, and runs its callback without the lock.
+    @SuppressWarnings("WaitNotInLoop") // The loop is in enter(), whose callback must run without the lock.
     private synchronized boolean awaitStart(Slot slot) {
         try {
             if (!running.contains(slot)) {

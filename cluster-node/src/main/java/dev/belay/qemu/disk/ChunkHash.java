@@ -6,11 +6,11 @@ import java.security.NoSuchAlgorithmException;
 import net.jpountz.xxhash.XXHashFactory;
 
 /**
- * The keyed hash of one chunk. An even key selects XXH64, and an odd key MD5, which is all that
- * 0.2.0 knows.
+ * The keyed hash of one disk chunk, used to compare disk copies between servers. An even key
+ * selects XXH64. An odd key selects MD5, the only algorithm that Belay 0.2.0 supports.
  */
 interface ChunkHash {
-    /** Both servers must split a chunk into the same parts. */
+    /** Hashes the next part of the chunk. Both servers must split a chunk into the same parts. */
     void update(ByteBuffer part);
 
     /** Returns at most {@link DiskChecksums#HASH_BYTES} bytes. */

@@ -6,7 +6,9 @@ import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Some chunks of a disk, in at most 32 KiB however scattered they are. */
+/**
+ * A set of disk chunks. It takes at most 32 KiB of memory, no matter how scattered the chunks are.
+ */
 public final class ChunkSet {
     private final long diskSize;
     private final long chunkSize;
@@ -18,12 +20,15 @@ public final class ChunkSet {
         this.chunks = chunks;
     }
 
-    /** Returns the runs of adjacent chunks, in order. */
+    /** Returns one byte range for each run of adjacent chunks, in order. */
     public Stream<Range> ranges() {
         return mergedRanges(0);
     }
 
-    /** Covers all chunks with at most so many ranges, by including the shortest gaps. */
+    /**
+     * Returns at most {@code maxRanges} byte ranges that cover all chunks. If necessary, nearby
+     * ranges are merged, including the gaps between them.
+     */
     public List<Range> ranges(int maxRanges) {
         int maxGap = 0;
         while (mergedRanges(maxGap).count() > maxRanges) {

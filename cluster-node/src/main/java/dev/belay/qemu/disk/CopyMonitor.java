@@ -4,16 +4,19 @@ import dev.belay.model.ByteCount;
 import dev.belay.os.Await;
 import java.io.IOException;
 
-/** Follows work on a whole disk, and can delay or cancel it. */
+/** Observes the progress of a disk copy or merge, and can delay or cancel it. */
 public interface CopyMonitor {
     CopyMonitor NONE = () -> {};
 
-    /** Is called several times a second, and throws to cancel the work. */
+    /** Throws if the work has been canceled. Called several times a second. */
     void checkCanceled();
 
     default void onProgress(ByteCount bytes) {}
 
-    /** Runs a copy of this many bytes once the server has capacity for it. */
+    /**
+     * Waits until the server has capacity for another copy operation, then runs it.
+     * @param bytes the amount of data to copy
+     */
     default void runWhenAdmitted(long bytes, Await.Step copy) throws IOException {
         copy.run();
     }

@@ -25,8 +25,9 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * A hash of each chunk of a raw disk. Two servers that have the same one have the same bytes there,
- * and need not send them to know. The hashes take up to 4 MiB, so they are kept outside the heap.
+ * The hashes of all chunks of a raw disk. By exchanging only these hashes, two servers can find out
+ * which chunks of their copies differ. The hashes can be as large as 4 MiB, so they are kept off
+ * the heap.
  */
 public final class DiskChecksums implements AutoCloseable {
     public static final int HASH_BYTES = 16;
@@ -38,8 +39,8 @@ public final class DiskChecksums implements AutoCloseable {
     private static final int ALIGNMENT = 4096;
 
     /**
-     * While one hashes, the others keep the disk busy. MD5 gets one, because it would occupy as
-     * many CPUs.
+     * Several threads keep the disk busy, because some read while others hash. MD5 is CPU-bound, so
+     * it uses only one of the threads.
      */
     private static final int READER_THREADS = 4;
 
@@ -48,21 +49,25 @@ public final class DiskChecksums implements AutoCloseable {
             Executors.newFixedThreadPool(
                     READER_THREADS, Thread.ofPlatform().daemon().name("checksum-", 0).factory());
 
-    /** A chunk of a large disk may take long, especially behind those of other disks. */
+    /**
+     * Incremented on every read, to show that hashing has not stalled. Completed chunks are too
+     * coarse for that: a chunk may be large, or may be queued behind other disks' chunks.
+     */
     private static final AtomicLong ACTIVITY_COUNT = new AtomicLong();
 
     private static final long REPORT_INTERVAL_MILLIS = 100;
     private static final int COMPARE_BATCH_BYTES = 16 * 1024;
 
-    /** Told often, and may fail to end it. */
+    /** Receives frequent progress updates, and may throw to cancel the work. */
     public interface ProgressListener {
         /**
-         * @param total bytes that have to be read, without holes
+         * Reports the bytes hashed so far.
+         * @param total the bytes that have to be read, excluding holes
          */
         void onProgress(long done, long total) throws IOException;
     }
 
-    /** Bytes of a disk. */
+    /** A byte range of a disk. */
     public record Range(long from, long length) {
         public long end() {
             return from + length;
@@ -88,12 +93,15 @@ public final class DiskChecksums implements AutoCloseable {
         return ACTIVITY_COUNT.get();
     }
 
-    /** Whether there is anything to be compared. */
+    /** Returns whether the file consists only of holes. */
     public static boolean isEmpty(Path path) throws IOException {
         return SparseFile.dataChunks(path, Math.max(1, Files.size(path))).isEmpty();
     }
 
-    /** So large that a large disk's hashes are still few. */
+    /**
+     * Returns the chunk size for a disk of this size. Larger disks get larger chunks, which limits
+     * the number of hashes.
+     */
     public static long chunkSize(long diskSize) {
         long chunkSize = MIN_CHUNK_BYTES;
         while (chunkCount(diskSize, chunkSize) > MAX_CHUNKS) {
@@ -106,23 +114,25 @@ public final class DiskChecksums implements AutoCloseable {
         return (diskSize + chunkSize - 1) / chunkSize;
     }
 
-    /** Of all hashes of such a disk. */
+    /** Returns the combined length of all hashes of a disk of this size. */
     public static int totalHashBytes(long diskSize) {
         return (int) chunkCount(diskSize, chunkSize(diskSize)) * HASH_BYTES;
     }
 
     /**
-     * Reads the file as its storage daemon does, which may write to it meanwhile. What is read of a
-     * chunk that changes is worth nothing.
-     *
-     * @param key the same for both disks, and for no others; see {@link ChunkHash}
+     * Hashes the file, using the same cache mode as the QEMU storage daemon. The daemon may write
+     * to a chunk meanwhile, in which case that chunk's hash is meaningless.
+     * @param key the hash key; both servers must use the same key, and must not reuse it for other
+     * copies. See {@link ChunkHash}.
      */
     public static DiskChecksums of(Path path, long key, ProgressListener listener) throws IOException {
         return of(path, key, listener, false);
     }
 
     /**
-     * @param tolerateReadErrors an unreadable chunk gets a hash that matches nothing, instead of failing
+     * Hashes the file.
+     * @param tolerateReadErrors if true, an unreadable chunk causes no exception and later counts
+     * as differing
      */
     public static DiskChecksums of(Path path, long key, ProgressListener listener, boolean tolerateReadErrors)
             throws IOException {
@@ -177,7 +187,10 @@ public final class DiskChecksums implements AutoCloseable {
         }
     }
 
-    /** Keeps reporting, so that the caller can cancel the work or notice that it has stalled. */
+    /**
+     * Waits for the result while reporting progress, so that the caller can cancel the work or
+     * detect a stall.
+     */
     private static <T> T await(Future<T> result, Await.Step reportProgress) throws IOException {
         while (true) {
             try {
@@ -200,7 +213,8 @@ public final class DiskChecksums implements AutoCloseable {
     }
 
     private static byte[] hash(FileChannel file, Range range, long key) throws IOException {
-        // Outside the JVM's limit for direct buffers, which many resyncs at once could exhaust.
+        // An arena is exempt from the JVM's limit for direct buffers, which concurrent resyncs
+        // could exhaust.
         try (var arena = Arena.ofConfined()) {
             long bytes = Math.min(BUFFER_BYTES, Math.ceilDiv(range.length(), ALIGNMENT) * ALIGNMENT);
             return hash(
@@ -238,7 +252,7 @@ public final class DiskChecksums implements AutoCloseable {
         return hash.result();
     }
 
-    /** One after the other. */
+    /** Returns the hashes, concatenated in chunk order. */
     public ByteBuffer bytes() {
         return hashes.asReadOnlyBuffer();
     }
@@ -247,7 +261,10 @@ public final class DiskChecksums implements AutoCloseable {
         return diskSize;
     }
 
-    /** Returns where another copy of the same size may differ; nowhere else does it. */
+    /**
+     * Returns the chunks that may differ from the peer's copy, which must have the same size. All
+     * other chunks are identical.
+     */
     public ChunkSet differingChunks(PeerHashReader peer) throws IOException {
         var differing = new BitSet();
         for (int offset = 0; offset < hashes.capacity(); offset += COMPARE_BATCH_BYTES) {

@@ -17,7 +17,10 @@ import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Makes legs for a VM that starts here, from their images or empty, and enlarges them. Blocks. */
+/**
+ * Creates and enlarges the local copies of a VM's mirrored disks. A new copy is either empty or
+ * initialized from its image. All methods block.
+ */
 final class DiskCopyCreator {
     private static final Logger log = LoggerFactory.getLogger(DiskCopyCreator.class);
 
@@ -40,10 +43,10 @@ final class DiskCopyCreator {
         this.qemuImg = qemuImg;
     }
 
-    /** All of a VM that never ran. */
+    /** Creates all disks of a VM that has never run. */
     void createForFirstStart(VmName vm, Epoch epoch, List<DiskSpec> disks) throws IOException {
         markers.recordFirstEpoch(vm, epoch);
-        // The VM may have had others by then.
+        // An earlier start attempt may have created different disks.
         for (var staleDisk :
                 markers.readMarker(vm)
                         .filter(marker -> marker.kind() == Marker.Kind.UNUSED)
@@ -60,8 +63,9 @@ final class DiskCopyCreator {
     }
 
     /**
-     * Those that a VM got later. What a guest may have written to stays as it is: one that ran for
-     * a moment may not be known to have run.
+     * Creates the disks that were added to an existing VM. An existing file is replaced only if it
+     * is marked as unused. Otherwise the guest may have written to it during a run that was too
+     * brief for the cluster to record.
      */
     void createAddedDisks(VmName vm, List<DiskSpec> disks) throws IOException {
         var unusedDiskNames = markers.unusedDisks(vm);
@@ -82,7 +86,7 @@ final class DiskCopyCreator {
 
     private void create(VmName vm, DiskSpec disk) throws IOException {
         var copyFile = paths.copyFile(vm, disk);
-        // Whole or not at all: a copy that was cut short never gets the leg's name.
+        // Use a temporary name, so that an interrupted copy is never mistaken for the disk.
         var partialFile = DiskCopyPaths.partialFile(copyFile);
         Files.deleteIfExists(partialFile);
         if (disk.path().isPresent() && !importedDisks.tryLink(vm, disk, partialFile)) {
@@ -97,8 +101,7 @@ final class DiskCopyCreator {
     }
 
     /**
-     * Copies an image. If it is part of a backup, this server checks what it reads, however the VM
-     * was created.
+     * Copies an image. If the image is part of a backup, its checksums are verified in parallel.
      */
     private void copy(DiskSpec disk, String image, long bytes, Path target) throws IOException {
         try (var verification =
@@ -122,7 +125,7 @@ final class DiskCopyCreator {
         }
     }
 
-    /** To what they shall have by now. None ever gets smaller. */
+    /** Grows the copies to their specified sizes. A copy is never shrunk. */
     void enlarge(VmName vm, List<DiskSpec> disks) throws IOException {
         for (var disk : disks) {
             var copyFile = paths.copyFile(vm, disk);

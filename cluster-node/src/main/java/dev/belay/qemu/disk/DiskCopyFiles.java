@@ -28,9 +28,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This server's legs of MIRRORED disks. They stay when the server reboots, and when nothing of the
- * VM runs here; the journal knows which server's are worth something. Beside them a mark says when
- * a leg alone is not the disk (safety.md 18). Blocks.
+ * Manages this server's copies of mirrored disks. The copies are kept across reboots, and also
+ * while the VM runs elsewhere. The cluster log records which servers have up-to-date copies. An
+ * epoch is the number of one instance of a VM.
+ *
+ * <p>A marker file records that a copy is incomplete (safety.md 18). {@code FILLING} means that a
+ * sync into the copy has not finished. {@code OVERLAID} means that the latest writes are still in
+ * separate overlay files, left from when this server was the VM's lockstep secondary. All methods
+ * block.
  */
 public final class DiskCopyFiles {
     private static final Logger log = LoggerFactory.getLogger(DiskCopyFiles.class);
@@ -42,7 +47,10 @@ public final class DiskCopyFiles {
     private final UefiFiles uefi;
     private final FormerVmDisks formerVmDisks;
 
-    /** For changes that come from several threads at once; a disk that hangs holds up no others. */
+    /**
+     * Serializes marker updates. Each VM has its own lock, so that one hung disk does not block
+     * other VMs.
+     */
     private final Map<VmName, Object> locks = new ConcurrentHashMap<>();
 
     public DiskCopyFiles(QemuSettings settings) {
@@ -76,8 +84,9 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * Without the images of disks that are here: a guest that has run goes on from those alone, and
-     * an image may be gone or lie on storage that is away.
+     * Returns the specification with the source image removed from each disk that already has a
+     * local copy. Once a guest has run, it needs only the copies, and the images may no longer be
+     * available.
      */
     public VmSpec withoutUnneededImages(VmSpec spec) throws IOException {
         return DiskCopyMarkers.isUnused(markers.readMarker(spec.name()))
@@ -90,7 +99,7 @@ public final class DiskCopyFiles {
 
     private DiskSpec withoutUnneededImage(VmName vm, DiskSpec disk) {
         return disk.kind() == DiskKind.MIRRORED && Files.exists(paths.copyFile(vm, disk))
-                // One without an image needs a size.
+                // A disk without an image needs a size.
                 ? disk.withoutPath().withSizeMiB(Math.max(1, disk.sizeMiB()))
                 : disk;
     }
@@ -99,9 +108,12 @@ public final class DiskCopyFiles {
         return paths;
     }
 
-    // --- For a start ---------------------------------------------------------------------------
+    // --- Starting a VM ---
 
-    /** Makes each leg the whole disk; those of a VM that never ran from their images. */
+    /**
+     * Makes each copy complete by merging any overlays. For a VM that has never run, creates the
+     * copies from their images.
+     */
     public void prepareForStart(VmSpec spec, Epoch epoch, DiskHistory history) throws IOException {
         var disks = mirroredDisks(spec);
         if (disks.isEmpty()) {
@@ -144,8 +156,8 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * New Secure Boot variables get the current certificates; existing or restored ones only on
-     * request.
+     * Adds the current Secure Boot certificates to a new UEFI variable store (the "flash" disk). An
+     * existing or restored store is updated only if the specification requests it.
      */
     private void enrollCertificates(VmSpec spec, DiskHistory history) throws IOException {
         for (var disk : spec.disks()) {
@@ -162,13 +174,19 @@ public final class DiskCopyFiles {
         }
     }
 
-    /** Enlarges the files of a running VM. Whoever has them open still sees the old size. */
+    /**
+     * Grows a running VM's disk files to their specified sizes. Processes that have the files open
+     * still see the old sizes.
+     */
     public void growDisks(VmSpec spec) throws IOException {
         creator.enlarge(spec.name(), mirroredDisks(spec));
         preallocate(spec.name(), mirroredDisks(spec));
     }
 
-    /** A thin copy is better than a VM that is down or has no mirror. */
+    /**
+     * Preallocates space where possible. A failure is only logged: a sparse file is better than
+     * failing to start or mirror the VM.
+     */
     private void preallocate(VmName vm, List<DiskSpec> disks) {
         for (var disk : disks) {
             try {
@@ -180,7 +198,9 @@ public final class DiskCopyFiles {
         }
     }
 
-    /** Wherever such a disk should be and is not, its image would be an older state of it. */
+    /**
+     * Throws if the copy is missing. Recreating it from its image would silently revert the disk.
+     */
     private void requireExists(VmName vm, DiskSpec disk) {
         var copyFile = paths.copyFile(vm, disk);
         if (!Files.exists(copyFile)) {
@@ -192,8 +212,8 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * Returns the complete disk files of a stopped VM, by disk name. Nothing of the VM may run
-     * here.
+     * Merges any overlays and returns the disk files of a stopped VM, by disk name. The caller must
+     * ensure that none of the VM's processes is running on this server.
      */
     public Map<String, Path> offlineFiles(VmSpec spec, DiskHistory history) throws IOException {
         var vm = spec.name();
@@ -216,7 +236,7 @@ public final class DiskCopyFiles {
         return files;
     }
 
-    /** A guest may write to them from here on. */
+    /** Records that a guest may write to the VM's copies from now on. */
     public void markInUse(VmName vm) throws IOException {
         markers.clearBase(vm);
         markers.clearUnusedDisks(vm);
@@ -225,10 +245,7 @@ public final class DiskCopyFiles {
         }
     }
 
-    /**
-     * What {@link DiskCopyPaths#activeOverlay} and {@link DiskCopyPaths#hiddenOverlay} hold goes into the leg, however
-     * often it is tried.
-     */
+    /** Merges each disk's two overlay files into its copy. Safe to repeat after an interruption. */
     private void mergeAllOverlays(VmName vm, Marker marker) throws IOException {
         var remaining = new TreeSet<>(marker.disks());
         for (var disk : marker.disks()) {
@@ -243,7 +260,8 @@ public final class DiskCopyFiles {
     private void mergeOverlays(VmName vm, String disk, Epoch epoch) throws IOException {
         var overlays = List.of(paths.activeOverlay(vm, disk, epoch), paths.hiddenOverlay(vm, disk, epoch));
         if (!Files.exists(paths.copyFile(vm, disk)) && overlays.stream().noneMatch(Files::exists)) {
-            // Taken away from the VM, and removed by an operator. Its own were looked for before.
+            // An operator detached this disk from the VM and deleted its files. The callers have
+            // already checked that all attached disks exist.
             return;
         }
         for (var file : overlays) {
@@ -269,15 +287,15 @@ public final class DiskCopyFiles {
         DurableFile.force(paths.copyFile(vm, disk), StandardOpenOption.WRITE);
     }
 
-    // --- For a secondary -----------------------------------------------------------------------
+    // --- Receiving a sync ---
 
     /**
-     * Legs that are worth nothing until {@link #markSynced}. Once they were filled for an epoch, they
-     * may be the newest there are: an order that comes so late is refused.
-     *
-     * @param withOverlays with fresh overlays
-     * @return whose bytes they still hold, so that only what has changed since has to be copied;
-     *     empty: nobody knows how old their bytes are, or they are new, and zero
+     * Prepares the copies to receive a sync. They are invalid until {@link #markSynced} is called.
+     * Throws if they were already synced for this or a later epoch, because they may then hold the
+     * VM's latest data.
+     * @param withOverlays whether to create new lockstep overlays
+     * @return the base epoch: the copies still hold that epoch's data, so only later changes need
+     * to be copied. Empty if the copies are new or their age is unknown.
      */
     Optional<Epoch> prepareForSync(VmSpec spec, Epoch epoch, DiskHistory history, boolean withOverlays)
             throws IOException {
@@ -295,8 +313,8 @@ public final class DiskCopyFiles {
                             .formatted(vm, syncedEpoch.get(), epoch),
                     true);
         }
-        // Before anything is touched: an image that cannot be read any more may be why a leg is
-        // needed.
+        // Determine the sizes before changing anything. If this fails because an image is
+        // unreadable, the existing copy stays usable.
         var sizes = new ArrayList<Long>();
         for (var disk : disks) {
             sizes.add(
@@ -329,7 +347,8 @@ public final class DiskCopyFiles {
                 }
                 DiskCopySpace.setLength(copyFile, disk, sizes.get(i));
             }
-            // What is the same there will not be written again, and may be in memory only.
+            // Flush the existing data. It may be only in the page cache, and the sync will not
+            // rewrite blocks that already match.
             DurableFile.force(copyFile, StandardOpenOption.WRITE);
             if (withOverlays) {
                 qemuImg.createOverlay(disk, paths.hiddenOverlay(vm, disk, epoch), copyFile, "raw");
@@ -346,8 +365,8 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * Returns the size for a second copy, without the disk's image where possible: that may be long
-     * gone.
+     * Returns the size that the local copy must have to receive a sync. Avoids reading the disk's
+     * source image where possible, because the image may have been deleted.
      */
     private long requiredCopySize(VmName vm, DiskSpec disk) {
         long specifiedBytes = disk.sizeMiB() * QemuImg.MIB;
@@ -370,7 +389,10 @@ public final class DiskCopyFiles {
         return specifiedBytes > 0 ? specifiedBytes : localBytes;
     }
 
-    /** A disk that was taken away from the VM may come back to it, and has to be whole then. */
+    /**
+     * Merges the overlays of disks that have been detached from the VM, so that those disks are
+     * complete if they are ever reattached.
+     */
     private void mergeDetachedDisks(VmName vm, List<DiskSpec> disks) throws IOException {
         var names = disks.stream().map(DiskSpec::name).toList();
         var marker = markers.readMarker(vm);
@@ -383,7 +405,7 @@ public final class DiskCopyFiles {
         }
     }
 
-    /** In lockstep, or mirrored: each leg is the whole disk from here on. Any thread. */
+    /** Records that the sync has finished, so each copy now holds its whole disk. Thread-safe. */
     public void markSynced(VmName vm, Epoch epoch) throws IOException {
         synchronized (lockFor(vm)) {
             if (markers.isMarked(vm, Marker.Kind.FILLING, epoch)) {
@@ -398,16 +420,14 @@ public final class DiskCopyFiles {
         return locks.computeIfAbsent(vm, _ -> new Object());
     }
 
-    /** Whether the secondary of this epoch was never seen in lockstep. */
+    /** Returns whether the sync for this epoch has started but not finished. */
     public boolean isSyncing(VmName vm, Epoch epoch) throws IOException {
         return markers.isMarked(vm, Marker.Kind.FILLING, epoch);
     }
 
     /**
-     * From here on these disks' legs alone are not the disks; on the disk when this returns.
-     *
-     * @return these, and those that an earlier attempt marked and {@link #markMerged} did not
-     *     unmark yet
+     * Durably records that the latest writes to the given disks are in their overlays.
+     * @return all disks that are now marked, including unmerged disks from an earlier call
      */
     public List<String> markOverlaid(VmName vm, Epoch epoch, List<String> disks) throws IOException {
         synchronized (lockFor(vm)) {
@@ -415,7 +435,7 @@ public final class DiskCopyFiles {
             var allDisks = new TreeSet<>(markedDisks);
             allDisks.addAll(disks);
             if (allDisks.size() > markedDisks.size()) {
-                // Durable with the mark.
+                // Writing the marker also makes this deletion durable.
                 Files.deleteIfExists(paths.baseFile(vm));
                 markers.writeMarker(vm, new Marker(Marker.Kind.OVERLAID, epoch, List.copyOf(allDisks)));
             }
@@ -431,8 +451,8 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * The disk's overlays are written back, and its leg is the whole disk again. Before the guest
-     * writes anything into it: at the next start the overlays would be written over that.
+     * Records that the disk's overlays have been merged into its copy. Must be called before the
+     * guest writes to the copy, or the next start would merge the stale overlays over those writes.
      */
     public void markMerged(VmName vm, Epoch epoch, DiskSpec disk) throws IOException {
         synchronized (lockFor(vm)) {
@@ -449,9 +469,9 @@ public final class DiskCopyFiles {
         }
     }
 
-    // --- Clearing away -------------------------------------------------------------------------
+    // --- Cleanup ---
 
-    /** Deletes this epoch's overlays, unless they are part of the disk. */
+    /** Deletes this epoch's overlays, unless they hold writes that still have to be merged. */
     public void discardOverlays(VmSpec spec, Epoch epoch) throws IOException {
         if (!markers.isMarked(spec.name(), Marker.Kind.OVERLAID, epoch)) {
             for (var disk : mirroredDisks(spec)) {
@@ -462,9 +482,9 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * Deletes all VMs' overlays that are no part of a disk; legs stay, they are the users' data,
-     * and so does what is not ours. Whatever is wrong with one folder keeps no server from being
-     * clean: an overlay that is left over is in nobody's way.
+     * Deletes the overlays of all VMs, except those that still have to be merged. Disk copies and
+     * unknown files are kept. An error in one directory is only logged, because a leftover overlay
+     * is harmless and must not fail the server's cleanup.
      */
     public void removeStaleOverlays() throws IOException {
         listVms().forEach(this::removeStaleOverlays);
@@ -483,8 +503,9 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * Notes of all legs that they are older than the journal knows, also of those that were set
-     * aside when that was: an heir may have taken them since.
+     * Marks all copies as outdated. Call this after the server itself was restored from a backup or
+     * snapshot. Copies that were moved aside are marked too, because another VM may have inherited
+     * them since.
      */
     public void markAllOutdated() throws IOException {
         for (var directory : paths.directories()) {
@@ -504,7 +525,10 @@ public final class DiskCopyFiles {
         }
     }
 
-    /** Sets aside all legs: they are of VMs of an earlier cluster. */
+    /**
+     * Moves all copies aside without deleting them, because they belong to a cluster that this
+     * server has left.
+     */
     public void setAllAside() throws IOException {
         for (var directory : paths.directories()) {
             var vm = paths.vmOf(directory);
@@ -515,8 +539,8 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * What others go on with is copied here anew after the next boot only where it has changed.
-     * Once nothing runs here any more, and before the machine is shut down.
+     * Flushes the copies, so that only changed blocks need to be resynced after the next boot. Call
+     * this during server shutdown, after all VM processes have exited.
      */
     public void flushAll() throws IOException {
         for (var vm : listVms()) {
@@ -544,7 +568,7 @@ public final class DiskCopyFiles {
         }
     }
 
-    /** Whether something can be written to the legs' disk now, within that time. */
+    /** Returns whether the storage completes a test write within the timeout. */
     public boolean canWrite(Duration timeout) {
         return DiskStallDetector.canWrite(paths.root(), timeout);
     }

@@ -21,7 +21,10 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** All legs on this server, also those that no VM has any more, and their removal. Blocks. */
+/**
+ * Lists and removes this server's copies of mirrored disks, including orphaned copies that no
+ * longer belong to a VM. All methods block.
+ */
 public final class DiskCopyInventory {
     private static final Logger log = LoggerFactory.getLogger(DiskCopyInventory.class);
 
@@ -42,8 +45,9 @@ public final class DiskCopyInventory {
     }
 
     /**
-     * Tells whoever makes a VM what one of that name left in an earlier cluster. The journal knows
-     * nothing of it, so the operator has to choose between the servers' copies.
+     * Returns a warning for each old disk that a new VM could reuse. Such a disk was left by a VM
+     * of the same name while this server belonged to another cluster. The current cluster has no
+     * record of which server has the newest copy, so the operator has to choose.
      */
     public List<String> previousClusterWarnings(VmSpec spec) throws IOException {
         var vm = spec.name();
@@ -86,7 +90,10 @@ public final class DiskCopyInventory {
                 .isEmpty();
     }
 
-    /** A file that cannot be read hides no others. */
+    /**
+     * Lists the copies in one directory. An error is only logged, so that the other directories are
+     * still listed.
+     */
     private List<DiskFile> listDirectory(Path directory, VmName vm) {
         var files = new ArrayList<DiskFile>();
         try {
@@ -117,9 +124,9 @@ public final class DiskCopyInventory {
     }
 
     /**
-     * Removes it, and with the last one of its folder all that was noted there. Gone already: done.
-     *
-     * @throws HypervisorException when something else lies there by now
+     * Removes the copy if it still exists. If it was the last copy in its directory, the metadata
+     * is removed too.
+     * @throws HypervisorException if the file now belongs to another VM
      */
     public void remove(DiskFile file) throws IOException {
         var directory =
@@ -148,7 +155,10 @@ public final class DiskCopyInventory {
         DurableFile.force(paths.root());
     }
 
-    /** Freeing millions of extents takes minutes, and happens when the file is last closed. */
+    /**
+     * Deletes the file while holding it open, then closes it in the background. The file system
+     * frees the space only on that close, which can take minutes.
+     */
     private static void deleteWithoutWaiting(Path file) throws IOException {
         var channel = FileChannel.open(file);
         try {

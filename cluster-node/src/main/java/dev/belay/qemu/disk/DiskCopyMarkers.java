@@ -19,8 +19,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is noted beside a VM's legs, durably: when a leg alone is not the disk, since when the VM
- * has something here, and whose bytes the legs still hold.
+ * Reads and durably writes the metadata files next to a VM's mirrored disk copies. The files record
+ * whether the copies are complete, and the VM's first epoch (instance number) on this server. They
+ * also record the base epoch, from which an incremental resync can start.
  */
 final class DiskCopyMarkers {
     private static final List<String> IDENTITY_ATTRIBUTES = List.of("ino", "creationTime", "size");
@@ -33,18 +34,20 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * Why a leg is not the whole disk. Kept in a file from before it becomes true until after it
-     * has ceased to be.
-     *
-     * @param disks names of those of which it is true
+     * Records that some copies are not ready for use. The marker is written before the copies enter
+     * that state, and removed after they have left it.
+     * @param disks the names of the affected disks
      */
     record Marker(Kind kind, Epoch epoch, List<String> disks) {
         enum Kind {
-            /** No guest has written to them: they were made for a first start. */
+            /** The copies were created for a first start, and no guest has written to them. */
             UNUSED,
-            /** The secondary of this epoch is being filled, or died before it was in lockstep. */
+            /** The sync for this epoch is in progress or was interrupted. */
             FILLING,
-            /** A secondary took over: its overlays, written back bit by bit, are above the leg. */
+            /**
+             * This server was the VM's lockstep secondary and took over from the primary. The
+             * latest writes are in overlay files that have not been fully merged into the copies.
+             */
             OVERLAID
         }
     }
@@ -53,7 +56,6 @@ final class DiskCopyMarkers {
         return readMarker(paths.directory(vm));
     }
 
-    /** Reads the mark in a folder that may have been set aside. */
     static Optional<Marker> readMarker(Path directory) throws IOException {
         return read(directory.resolve(DiskCopyPaths.MARKER_FILE), Marker.class);
     }
@@ -76,7 +78,7 @@ final class DiskCopyMarkers {
         return readMarker(vm).filter(existingMarker -> existingMarker.kind() == kind && existingMarker.epoch().equals(epoch)).isPresent();
     }
 
-    /** The VM has something here from this epoch on. */
+    /** Creates the VM's directory and records its first epoch, unless one is already recorded. */
     void recordFirstEpoch(VmName vm, Epoch epoch) throws IOException {
         Files.createDirectories(paths.directory(vm));
         if (!Files.exists(paths.firstEpochFile(vm))) {
@@ -84,7 +86,10 @@ final class DiskCopyMarkers {
         }
     }
 
-    /** Disks of a VM of another name: what was noted in its epochs means nothing any more. */
+    /**
+     * Erases the recorded epochs and records a new first epoch. Used when a VM inherits disks,
+     * because the previous owner's epochs do not apply to it.
+     */
     static void resetFirstEpoch(Path directory, Epoch epoch) throws IOException {
         clearEpochs(directory);
         DurableFile.write(
@@ -93,7 +98,7 @@ final class DiskCopyMarkers {
 
     static void clearEpochs(Path directory) throws IOException {
         for (var file : DiskCopyPaths.metadataFiles(directory)) {
-            // Why a leg is not the whole disk, or not the newest, stays true.
+            // Incomplete or outdated copies must stay marked as such.
             if (!Set.of(DiskCopyPaths.MARKER_FILE, DiskCopyPaths.ROLLBACK_FILE).contains(file.getFileName().toString())) {
                 Files.deleteIfExists(file);
             }
@@ -105,7 +110,6 @@ final class DiskCopyMarkers {
         return firstEpoch(paths.directory(vm));
     }
 
-    /** Reads since when a folder has been there, which may have been set aside. */
     static Optional<Epoch> firstEpoch(Path directory) throws IOException {
         return read(directory.resolve(DiskCopyPaths.FIRST_EPOCH_FILE), Epoch.class);
     }
@@ -118,7 +122,7 @@ final class DiskCopyMarkers {
         DurableFile.write(paths.syncedEpochFile(vm), StoredJson.MAPPER.writeValueAsString(epoch));
     }
 
-    /** Disks that a start made and no guest has used; more such may be there. */
+    /** Newly created disks that the guest has not used yet. The list may omit some such disks. */
     private record UnusedDisks(List<String> disks) {}
 
     List<String> unusedDisks(VmName vm) throws IOException {
@@ -137,16 +141,20 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * What a whole leg held when its secondary or mirror ended: all that was acknowledged till
-     * then, but for what its primary noted.
-     *
-     * @param bootId of this server, in which it was written: after another one some of it may be lost
-     * @param contentFingerprints unless its files are these, as they were when all of it had reached the disk
-     * @param identityFingerprints their inodes and sizes when the initial sync was durable
+     * The starting point of an incremental resync. The copies hold all writes that were
+     * acknowledged before replication to this server stopped. The only exceptions are writes that
+     * the primary has tracked and will resend.
+     * @param epoch the epoch of the mirror or secondary that received the writes
+     * @param bootId this server's boot ID when the record was written; a reboot may lose unflushed
+     * data
+     * @param contentFingerprints the files' fingerprints after a final flush; if they still match,
+     * a reboot lost nothing
+     * @param identityFingerprints the files' inodes, creation times and sizes when the initial sync
+     * became durable
      */
     private record ResyncBase(
             Epoch epoch, @WireName("boot") String bootId, @WireName("synced") Map<String, String> contentFingerprints, @WireName("files") Map<String, String> identityFingerprints) {
-        /** The maps may be null in what an earlier version wrote. */
+        /** Accepts null maps, because files from earlier versions lack them. */
         private ResyncBase(
                 Epoch epoch,
                 String bootId,
@@ -173,7 +181,10 @@ final class DiskCopyMarkers {
         }
     }
 
-    /** Has {@link #baseEpoch} outlive this boot. Only when nothing here writes to the legs any more. */
+    /**
+     * Flushes the copies, so that {@link #baseEpoch} stays valid after a reboot. Call this only
+     * when nothing writes to the copies anymore.
+     */
     void flushAndRecordBase(VmName vm) throws IOException {
         var base = baseEpoch(vm, false);
         if (base.isPresent()) {
@@ -189,7 +200,10 @@ final class DiskCopyMarkers {
         }
     }
 
-    /** Whoever writes to a file changes its own, and whoever puts another in its place. */
+    /**
+     * Returns a fingerprint of each copy, by disk name. A changed fingerprint shows that the file
+     * was modified or replaced.
+     */
     private Map<String, String> fingerprints(VmName vm, List<String> attributes) throws IOException {
         var fingerprints = new HashMap<String, String>();
         for (var disk : paths.diskNames(vm)) {
@@ -212,10 +226,10 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * Whose bytes the legs hold, if nobody wrote to them since. Before one is marked as half a
-     * copy.
-     *
-     * @param unflushedWritesTracked whether the primary knows what a power cut here may have dropped
+     * Returns the epoch whose data the copies hold, or empty if they may have changed since. Must
+     * be called before the {@code FILLING} marker is written.
+     * @param unflushedWritesTracked whether the primary can resend unflushed writes, which this
+     * server may have lost in a power failure
      */
     Optional<Epoch> baseEpoch(VmName vm, boolean unflushedWritesTracked) throws IOException {
         if (readMarker(vm).isPresent()) {
@@ -237,7 +251,10 @@ final class DiskCopyMarkers {
         return !recorded.isEmpty() && recorded.equals(fingerprints(vm, attributes));
     }
 
-    /** These legs are older than the journal knows, also where they are whole. */
+    /**
+     * Records that this server was restored from a backup or snapshot. Its copies may be complete,
+     * but they are older than the cluster assumes.
+     */
     static void markRolledBack(Path directory) throws IOException {
         DurableFile.write(directory.resolve(DiskCopyPaths.ROLLBACK_FILE), "");
         if (Files.deleteIfExists(directory.resolve(DiskCopyPaths.BASE_FILE))) {
@@ -245,7 +262,10 @@ final class DiskCopyMarkers {
         }
     }
 
-    /** They are marked as half a copy now, and will be filled from a newer one. */
+    /**
+     * Removes the rollback marker. The caller must write the {@code FILLING} marker first, so that
+     * the outdated copies never appear usable.
+     */
     void clearRolledBack(VmName vm) throws IOException {
         Files.deleteIfExists(paths.rollbackFile(vm));
     }

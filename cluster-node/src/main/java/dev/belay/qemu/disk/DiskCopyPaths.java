@@ -14,7 +14,11 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Where this server's legs of MIRRORED disks lie, and what belongs to them. */
+/**
+ * Defines where this server stores its copies of mirrored disks, with their overlays and metadata.
+ * Each VM has one directory. If a new VM reuses the name of an earlier VM, the old directory is
+ * renamed ("set aside"). An epoch is the number of one instance of a VM.
+ */
 public final class DiskCopyPaths {
     static final String FIRST_EPOCH_FILE = "since.json";
     static final String MARKER_FILE = "mark.json";
@@ -56,12 +60,17 @@ public final class DiskCopyPaths {
         return directory.resolve(disk + COPY_SUFFIX);
     }
 
-    /** Where a primary counts its flushes of these disks. */
+    /**
+     * Returns the file that counts how often the primary (the server running the guest) has flushed
+     * these disks.
+     */
     public Path flushCounter(VmName vm) {
         return directory(vm).resolve(FLUSH_COUNTER_FILE);
     }
 
-    /** What a secondary's guest wrote since the last checkpoint. */
+    /**
+     * Returns the overlay that holds a lockstep secondary's own writes since the last checkpoint.
+     */
     public Path activeOverlay(VmName vm, DiskSpec disk, Epoch epoch) {
         return activeOverlay(vm, disk.name(), epoch);
     }
@@ -70,7 +79,10 @@ public final class DiskCopyPaths {
         return directory(vm).resolve(disk + ".active." + epoch + ".qcow2");
     }
 
-    /** What stood where its primary wrote since the last checkpoint. */
+    /**
+     * Returns the overlay that preserves the disk's state at the last lockstep checkpoint. Each
+     * block is saved there before the primary overwrites it.
+     */
     public Path hiddenOverlay(VmName vm, DiskSpec disk, Epoch epoch) {
         return hiddenOverlay(vm, disk.name(), epoch);
     }
@@ -79,47 +91,70 @@ public final class DiskCopyPaths {
         return directory(vm).resolve(disk + ".hidden." + epoch + ".qcow2");
     }
 
-    /** Whether it lies where a new VM's disks will. */
     public boolean isInVmDirectory(VmName vm, Path file) {
         return file.normalize().startsWith(directory(vm));
     }
 
-    /** Why a leg alone is not the disk; absent when each is. */
+    /**
+     * Returns the file that records why the copies are not ready for use. Ready copies have no such
+     * file.
+     */
     Path markerFile(VmName vm) {
         return directory(vm).resolve(MARKER_FILE);
     }
 
-    /** The epoch at which this VM first had something here; written before anything else is. */
+    /**
+     * Returns the file that records the VM's first epoch on this server. It is written before any
+     * other file.
+     */
     Path firstEpochFile(VmName vm) {
         return directory(vm).resolve(FIRST_EPOCH_FILE);
     }
 
-    /** Which secondary's legs were whole disks last; outlasts all marks. */
+    /**
+     * Returns the file that records the epoch of the last completed sync. Unlike the {@link
+     * #markerFile}, it is kept after the sync.
+     */
     Path syncedEpochFile(VmName vm) {
         return directory(vm).resolve(SYNCED_EPOCH_FILE);
     }
 
-    /** That these legs are untouched since; absent once anybody may write to them. */
+    /**
+     * Returns the file that records the base epoch, which is the epoch whose data the copies hold.
+     * The file is deleted before another instance may write to the copies.
+     */
     Path baseFile(VmName vm) {
         return directory(vm).resolve(BASE_FILE);
     }
 
-    /** That these legs are older than the journal knows, as this server was set back. */
+    /**
+     * Returns the file that marks the copies as outdated after this server was restored from a
+     * backup or snapshot.
+     */
     Path rollbackFile(VmName vm) {
         return directory(vm).resolve(ROLLBACK_FILE);
     }
 
-    /** Disks that the VM got later, made for a start whose guest has not run. */
+    /**
+     * Returns the file that lists the newly added disks. A disk stays listed until the guest first
+     * runs with it.
+     */
     Path unusedDisksFile(VmName vm) {
         return directory(vm).resolve(UNUSED_DISKS_FILE);
     }
 
-    /** Where disks of an earlier VM of that name go when one begins here at {@code epoch}. */
+    /**
+     * Returns the directory into which an earlier VM's disks are set aside.
+     * @param epoch the epoch of the new VM that reuses the name
+     */
     Path setAsideDirectory(VmName vm, Epoch epoch) {
         return root.resolve(vm + SET_ASIDE_INFIX + epoch);
     }
 
-    /** A free place for what a VM of that name left in an earlier cluster. */
+    /**
+     * Returns an unused path for setting aside a VM's disks from a cluster that this server has
+     * left.
+     */
     Path newPreviousClusterDirectory(VmName vm) {
         return IntStream.iterate(1, i -> i + 1)
                 .mapToObj(i -> root.resolve(vm + PREVIOUS_CLUSTER_INFIX + "-" + i))
@@ -132,12 +167,12 @@ public final class DiskCopyPaths {
         return directory.getFileName().toString().startsWith(vm + PREVIOUS_CLUSTER_INFIX);
     }
 
-    /** Where disks of an {@code originVm} VM lie for a moment, on their way to this one. */
+    /** Returns the temporary directory used while a VM inherits the disks of another VM. */
     Path stagingDirectory(VmName vm, Epoch epoch, VmName originVm) {
         return root.resolve(vm + SET_ASIDE_INFIX + epoch + ORIGIN_INFIX + originVm);
     }
 
-    /** A folder that was left there by a start of this VM, which began after {@code afterEpoch}. */
+    /** Finds an existing {@link #stagingDirectory} whose epoch is later than {@code afterEpoch}. */
     Optional<Path> findStagingDirectory(VmName vm, Epoch afterEpoch, VmName originVm) throws IOException {
         var pattern =
                 Pattern.compile(
@@ -150,7 +185,7 @@ public final class DiskCopyPaths {
                 .findFirst();
     }
 
-    /** All that lie where the legs are, also those that are nobody's. */
+    /** Lists all directories under the root, including those that belong to no VM. */
     List<Path> directories() throws IOException {
         if (!Files.isDirectory(root)) {
             return List.of();
@@ -160,19 +195,18 @@ public final class DiskCopyPaths {
         }
     }
 
-    /** Whose such a folder is, also one that was set aside; empty: nobody's. */
+    /** Returns the VM to which a current or set-aside directory belongs, if any. */
     Optional<VmName> vmOf(Path directory) {
         var name = directory.getFileName().toString();
         int end = name.indexOf(SET_ASIDE_INFIX);
         try {
             return Optional.of(new VmName(end < 0 ? name : name.substring(0, end)));
         } catch (IllegalArgumentException e) {
-            // lost+found, or an administrator's copy.
+            // Not a VM name: for example lost+found, or a directory that an administrator created.
             return Optional.empty();
         }
     }
 
-    /** All such folders. */
     List<Path> setAsideDirectories(VmName vm) throws IOException {
         if (!Files.isDirectory(root)) {
             return List.of();
@@ -184,7 +218,10 @@ public final class DiskCopyPaths {
         }
     }
 
-    /** What is there of disks, whoever needs it. */
+    /**
+     * Lists the disks that have a copy in the VM's directory, whether or not they are still
+     * attached.
+     */
     List<String> diskNames(VmName vm) throws IOException {
         return diskNames(directory(vm));
     }
@@ -209,7 +246,8 @@ public final class DiskCopyPaths {
     }
 
     /**
-     * @param disk its name, or '*' for all
+     * Lists a disk's overlay files.
+     * @param disk the disk's name, or '*' for all disks
      */
     static List<Path> overlays(Path directory, String disk) throws IOException {
         var overlays = new ArrayList<Path>();
@@ -220,8 +258,8 @@ public final class DiskCopyPaths {
     }
 
     /**
-     * All but the disks; the mark last: a removal that was cut short is done again while it is
-     * there.
+     * Returns the metadata files in deletion order. The marker comes last, because an interrupted
+     * removal is retried only if the marker still exists.
      */
     static List<Path> metadataFiles(Path directory) {
         return Stream.of(BASE_FILE, FLUSH_COUNTER_FILE, SYNCED_EPOCH_FILE, UNUSED_DISKS_FILE, ROLLBACK_FILE, FIRST_EPOCH_FILE, MARKER_FILE)
@@ -229,21 +267,21 @@ public final class DiskCopyPaths {
                 .toList();
     }
 
-    /** And the folder, unless something else is in it. */
+    /** Deletes the metadata files, and the directory if it is then empty. */
     static void removeMetadata(Path directory) throws IOException {
         for (var file : metadataFiles(directory)) {
             Files.deleteIfExists(file);
         }
         try (var remaining = Files.list(directory)) {
             if (remaining.findAny().isPresent()) {
-                // Somebody else's.
+                // Leave unknown files alone.
                 return;
             }
         }
         Files.delete(directory);
     }
 
-    /** Where a leg is made: it gets its name once it is whole. */
+    /** Returns the temporary path under which a copy is written until it is complete. */
     static Path partialFile(Path copyFile) {
         return copyFile.resolveSibling(copyFile.getFileName() + PARTIAL_SUFFIX);
     }

@@ -16,14 +16,14 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * Compares a mirrored disk with the file system that is to hold it, as a file of the disk's size.
- * Such a file takes room only for what was written to it, so a disk may be larger than what is
- * free. Blocks.
+ * Checks and reserves space for this server's copies of mirrored disks. Unless it is preallocated,
+ * a copy is thin: a sparse file that occupies space only for its written data. A disk may therefore
+ * be larger than the free space. All methods block.
  */
 public final class DiskCopySpace {
     private static final long KIB = 1024;
 
-    /** Preallocation leaves this much for thin disks. */
+    /** Preallocation leaves this much space free for thin disks. */
     private static final long SPARE_BYTES = KIB * QemuImg.MIB;
 
     private final DiskCopyPaths paths;
@@ -34,18 +34,20 @@ public final class DiskCopySpace {
         qemuImg = new QemuImg(settings);
     }
 
-    /** Whether there can be room for a disk. */
+    /** Whether the file system can hold a disk. */
     public sealed interface CapacityResult {}
 
     public record Sufficient() implements CapacityResult {}
 
-    /** There is, until the guest has written much. */
+    /** The disk fits for now, but can outgrow the file system. */
     public record Overcommitted(String reason) implements CapacityResult {}
 
-    /** There never can be. */
     public record Insufficient(String reason) implements CapacityResult {}
 
-    /** Looks at what there is in all: what is free may change until the disk is made. */
+    /**
+     * Checks whether the disk fits. A thin disk's size is compared with the file system's total
+     * capacity, because the free space may change before the disk is created.
+     */
     public CapacityResult checkCapacity(VmName vm, DiskSpec disk) throws IOException {
         long size = qemuImg.size(disk);
         var shortage =
@@ -87,8 +89,8 @@ public final class DiskCopySpace {
     }
 
     /**
-     * Tells why a backup does not fit now. The disks of a VM that it replaces stay, so their space
-     * does not count.
+     * Returns an error message if there is not enough free space to restore the VM's disks from
+     * their backup. A restore keeps the old disks, so it cannot reuse their space.
      */
     public Optional<String> restoreProblem(VmSpec spec) {
         long neededBytes =
@@ -106,7 +108,10 @@ public final class DiskCopySpace {
                 .filter(_ -> neededBytes > freeBytes);
     }
 
-    /** Reserves the disk's space if it asks for that. Returns why it does not fit. */
+    /**
+     * Preallocates the disk's space if the specification requests preallocation. Returns an error
+     * message on failure.
+     */
     static Optional<String> preallocate(QemuImg qemuImg, Path copyFile, DiskSpec disk) throws IOException {
         var shortage = preallocationProblem(qemuImg, copyFile, copyFile.resolveSibling(""), disk, Files.size(copyFile));
         if (disk.preallocate()
@@ -132,7 +137,7 @@ public final class DiskCopySpace {
                                 .formatted(disk.name(), formatSize(neededBytes), directory, formatSize(freeBytes)));
     }
 
-    /** Makes a file as long as a disk, with nothing in what is new of it. */
+    /** Sets the file's length, leaving any added range as a hole. */
     static void setLength(Path file, DiskSpec disk, long length) throws IOException {
         try (var out = new RandomAccessFile(file.toFile(), "rw")) {
             out.setLength(length);
@@ -155,7 +160,7 @@ public final class DiskCopySpace {
                 : Optional.empty();
     }
 
-    /** The largest file that can be made there, in bytes, or {@code requestedBytes} if that can. */
+    /** Returns the largest file size that the directory supports, capped at the requested size. */
     private static long probeMaxFileSize(Path directory, long requestedBytes) throws IOException {
         var file = Files.createTempFile(directory, ".size", "");
         try (var probe = new RandomAccessFile(file.toFile(), "rw")) {
@@ -163,7 +168,8 @@ public final class DiskCopySpace {
                 return requestedBytes;
             }
             if (!trySetLength(probe, 1)) {
-                // Something else is wrong there, and the disk's sensor tells it.
+                // Even one byte fails, so the size is not the problem. {@link DiskSensor} reports
+                // such failures.
                 return requestedBytes;
             }
             long maxBytes = 0;

@@ -25,7 +25,10 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** The files under a replica's disks. Blocks. */
+/**
+ * Locates and prepares a VM's disk files on this server. Each instance of the VM has its own
+ * number, the epoch. All methods that access files are blocking.
+ */
 public final class DiskFiles {
     private final QemuSettings settings;
     private final DiskCopyFiles diskCopies;
@@ -39,7 +42,11 @@ public final class DiskFiles {
         return disksDir.resolve("ephemeral");
     }
 
-    /** Carries the epoch: an old replica that dies slowly never shares a file with a new one. */
+    /**
+     * Returns the path of the overlay file that receives an ephemeral disk's writes. The name
+     * includes the epoch, so a new instance never shares the file with an old instance that is
+     * still exiting.
+     */
     static Path overlayFile(Path disksDir, VmName vm, DiskSpec disk, Epoch epoch) {
         return overlayDirectory(disksDir).resolve(vm + "-" + disk.name() + "." + epoch + ".qcow2");
     }
@@ -67,12 +74,15 @@ public final class DiskFiles {
                 .toList();
     }
 
-    /** Makes the overlays and empty disks of this epoch, and legs ready. */
+    /**
+     * Prepares the disks for a VM start: creates the ephemeral disks and readies the local copies
+     * of mirrored disks.
+     */
     public void prepare(VmSpec spec, Epoch epoch, DiskHistory history) throws IOException {
         prepare(spec, epoch, history, CopyMonitor.NONE);
     }
 
-    /** Likewise, and lets the caller follow the copies and merges. */
+    /** Prepares the disks for a VM start, and reports progress to the monitor. */
     public void prepare(VmSpec spec, Epoch epoch, DiskHistory history, CopyMonitor monitor) throws IOException {
         if (!history.hasRun()) {
             spec.disks().stream()
@@ -92,12 +102,18 @@ public final class DiskFiles {
         }
     }
 
-    /** Numbers of those that servers reach together, and only one may use. */
+    /**
+     * Returns the indexes of the writable disks on shared storage, which only one server may use at
+     * a time.
+     */
     public static List<Integer> writableSharedIndexes(VmSpec spec) {
         return indexes(spec, disk -> disk.kind() == DiskKind.SHARED && !disk.readOnly());
     }
 
-    /** Numbers of disks that a migration target's QEMU can open only once the guest has arrived. */
+    /**
+     * Returns the indexes of the disks that the target QEMU cannot open until a migration has
+     * completed.
+     */
     public static List<Integer> openedAfterMigrationIndexes(VmSpec spec) {
         return indexes(
                 spec,
@@ -107,12 +123,14 @@ public final class DiskFiles {
                                 : disk.kind() == DiskKind.EPHEMERAL && disk.fastPath());
     }
 
-    /** Numbers of disks that a server can open while the VM runs on another one. */
+    /**
+     * Returns the indexes of the disks that a server can open while the VM runs on another server.
+     */
     public static List<Integer> concurrentlyOpenableIndexes(VmSpec spec) {
         return indexes(spec, disk -> disk.kind().isMade() || disk.readOnly());
     }
 
-    /** Numbers of disks that another server gets with the VM. */
+    /** Returns the indexes of the disks that are copied when the VM migrates. */
     public static List<Integer> copiedOnMigrationIndexes(VmSpec spec) {
         return indexes(spec, disk -> disk.kind().isMade());
     }
@@ -124,12 +142,12 @@ public final class DiskFiles {
                 .toList();
     }
 
-    /** From here on the guest may write to them. */
+    /** Records that the guest may write to its disks from now on. */
     public void markInUse(RunRight runRight) throws IOException {
         diskCopies.markInUse(runRight.vm());
     }
 
-    /** Sizes of the {@link #openedAfterMigrationIndexes} disks in bytes, by their numbers. */
+    /** Returns a map from disk index to size in bytes. */
     public Map<Integer, Long> sizesOfDisksOpenedAfterMigration(VmSpec spec) {
         var qemuImg = new QemuImg(settings);
         return openedAfterMigrationIndexes(spec).stream()
@@ -137,9 +155,9 @@ public final class DiskFiles {
     }
 
     /**
-     * Makes what the other server of a VM that runs fills, before this one goes on with it.
-     *
-     * @return as of {@link DiskCopyFiles#prepareForSync}
+     * Prepares the files into which a migration source copies the VM's disks.
+     * @return the epoch whose data the files still hold, if any; see {@link
+     * DiskCopyFiles#prepareForSync}
      */
     public Optional<Epoch> prepareMigrationTarget(VmSpec spec, Epoch epoch, DiskHistory history) throws IOException {
         var baseEpoch = diskCopies.prepareForSync(spec, epoch, history, false);
@@ -148,16 +166,18 @@ public final class DiskFiles {
     }
 
     /**
-     * Makes what the second of a pair needs: legs, which its primary fills.
-     *
-     * @return as of {@link DiskCopyFiles#prepareForSync}
+     * Prepares the disk copies and overlays of a lockstep secondary.
+     * @return the epoch whose data the copies still hold, if any; see {@link
+     * DiskCopyFiles#prepareForSync}
      */
     public Optional<Epoch> prepareSecondary(VmSpec spec, Epoch epoch, DiskHistory history)
             throws IOException {
         return diskCopies.prepareForSync(spec, epoch, history, true);
     }
 
-    /** Makes what a mirror needs: likewise, but no guest of its own will write. */
+    /**
+     * Prepares the disk copies of a mirror, which runs no guest and therefore needs no overlays.
+     */
     public Optional<Epoch> prepareMirror(VmSpec spec, Epoch epoch, DiskHistory history) throws IOException {
         return diskCopies.prepareForSync(spec, epoch, history, false);
     }
@@ -184,7 +204,8 @@ public final class DiskFiles {
     }
 
     /**
-     * Whether the file system can bypass the page cache; some in-memory ones and overlays cannot.
+     * Returns whether the file can be accessed with direct I/O. Some in-memory and overlay file
+     * systems do not support it.
      */
     public static boolean supportsDirectIo(Path file) {
         try (var _ = FileChannel.open(file, StandardOpenOption.READ, ExtendedOpenOption.DIRECT)) {
@@ -196,8 +217,8 @@ public final class DiskFiles {
     }
 
     /**
-     * Whether Java can do the same with blocks of this size. It wants multiples of what the file
-     * system calls a block, and ZFS calls a whole record that.
+     * Returns whether Java's direct I/O accepts blocks of this size. Java requires multiples of the
+     * file system's block size, and ZFS reports its much larger record size as the block size.
      */
     static boolean supportsDirectIoBlockSize(Path file, int bytes) {
         try {

@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Writes to the file system where the VMs have their disks. One that hangs keeps it waiting, which
- * is a reading, too.
+ * Uses test writes to check the health of the file system that holds the VM disks. If the file
+ * system hangs, {@link #poll} hangs too, and the caller treats that as a failure.
  */
 public final class DiskSensor implements Sensor {
     private static final String FULL_MESSAGE =
@@ -26,12 +26,12 @@ public final class DiskSensor implements Sensor {
 
     private final Path disksDir;
 
-    /** From the start: whoever writes a line into fstab mounts the disk a moment later. */
+    /**
+     * The fstab entries are read only at startup. Otherwise a newly added entry would count as a
+     * failure until the administrator mounts it.
+     */
     private final Mounts mounts = Mounts.read();
 
-    /**
-     * @param disksDir the folder
-     */
     public DiskSensor(Path disksDir) {
         this.disksDir = disksDir;
     }
@@ -60,7 +60,10 @@ public final class DiskSensor implements Sensor {
                         .orElseGet(() -> component(Health.HEALTHY, lowSpaceWarning())));
     }
 
-    /** No reason for a VM to leave, but for somebody to make room in time. */
+    /**
+     * Returns a warning if space is low, or else an empty string. Low space is not a failure,
+     * because the VMs can stay on this server.
+     */
     private String lowSpaceWarning() {
         var directory = disksDir.toFile();
         return directory.getUsableSpace() < directory.getTotalSpace() / 10
@@ -68,7 +71,10 @@ public final class DiskSensor implements Sensor {
                 : "";
     }
 
-    /** Why nothing new can be written there. Waits for as long as the disk does. */
+    /**
+     * Returns why no new data can be written to the directory. Blocks for as long as the disk
+     * hangs.
+     */
     static Optional<String> writeProblem(Path disksDir) {
         try {
             DiskStallDetector.writeProbe(disksDir);
@@ -78,12 +84,14 @@ public final class DiskSensor implements Sensor {
         }
     }
 
-    /** Why there is no room for anything new. */
     static Optional<String> spaceProblem(Path disksDir) {
         return disksDir.toFile().getUsableSpace() < MIN_FREE_BYTES ? Optional.of(FULL_MESSAGE) : Optional.empty();
     }
 
-    /** Without its disk, a folder is on that of the system, where no VM's disks belong. */
+    /**
+     * Detects that the disk storage is not mounted. New VM disks would then end up on the root file
+     * system.
+     */
     private Optional<String> mountProblem() {
         return mounts.refresh()
                 .findMissingMount(disksDir)

@@ -19,26 +19,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notices a disk that neither works nor fails, as a dying one does, or one behind a controller that
- * hangs. Nobody says so: QEMU waits, and the guest with it. So we write to it, too.
+ * Detects a disk that hangs without reporting errors, for example because the disk or its
+ * controller is failing. QEMU would wait for such a disk indefinitely, so this class makes its own
+ * test writes.
  */
 public final class DiskStallDetector {
     private static final Logger log = LoggerFactory.getLogger(DiskStallDetector.class);
 
-    /** No VM can have this name. */
+    /** This is not a valid VM name, so it cannot collide with a VM's directory. */
     static final String PROBE_FILE = ".watch";
 
     private static final int BLOCK_BYTES = 4096;
 
     /**
-     * How long one is waited for that is only busy, where nothing is won by haste. Looks, not time:
-     * when this whole server stood still, the disk had no chance to answer.
+     * A generous threshold that tolerates a busy disk. Use it unless faster detection has a
+     * benefit.
      */
     public static final Threshold DEFAULT_THRESHOLD = new Threshold(Duration.ofSeconds(1), 5);
 
-    /** Tried so often, and so many times in vain. */
+    /**
+     * The number of polls for which a test write may stay pending before the disk is considered
+     * stalled. Measuring elapsed time instead would blame the disk whenever the whole server was
+     * paused.
+     */
     public record Threshold(Duration pollInterval, int missedPolls) {
-        /** Less than this in all. */
+        /** Returns a threshold that is reached in less than the given time. */
         public static Threshold within(Duration timeout) {
             return new Threshold(timeout.dividedBy(5), 4);
         }
@@ -51,8 +56,9 @@ public final class DiskStallDetector {
     private final AtomicBoolean watching = new AtomicBoolean();
 
     /**
-     * @param isDiskInUse whether there is still something on this disk that matters
-     * @param stallListener told at each look whether it does
+     * Creates a detector.
+     * @param isDiskInUse whether any VM still depends on this disk
+     * @param stallListener called after every poll, with true if the disk is stalled
      */
     public DiskStallDetector(
             Path directory,
@@ -65,7 +71,7 @@ public final class DiskStallDetector {
         this.stallListener = stallListener;
     }
 
-    /** Watches from now on, for as long as it is needed. */
+    /** Starts polling in the background. Polling stops when the disk is no longer in use. */
     public void start() {
         if (isDiskInUse.getAsBoolean() && watching.compareAndSet(false, true)) {
             Thread.ofVirtual().name("disk-watch").start(this::watch);
@@ -78,7 +84,8 @@ public final class DiskStallDetector {
         } finally {
             watching.set(false);
         }
-        // Whoever began meanwhile found this one.
+        // start() does nothing while the flag is set, so a call may have been missed just now.
+        // Repeat it.
         start();
     }
 
@@ -91,7 +98,7 @@ public final class DiskStallDetector {
                     log.info("Storage at {} has recovered", directory);
                 }
                 missedPolls = 0;
-                // A thread of the system's own: it may wait for that disk for ever.
+                // Use a platform thread, because the write may block forever.
                 probe = CompletableFuture.runAsync(this::writeProbeIgnoringErrors, DiskStallDetector::runOnPlatformThread);
             } else if (++missedPolls == threshold.missedPolls()) {
                 log.warn(
@@ -111,12 +118,14 @@ public final class DiskStallDetector {
         try {
             writeProbe(directory);
         } catch (IOException e) {
-            // It answers. QEMU hears such things by itself.
+            // An error is not a stall, and QEMU detects errors by itself.
             log.debug("Storage at {} failed a test write", directory, e);
         }
     }
 
-    /** Whether something new can be written there now, as it turns out within that time. */
+    /**
+     * Returns whether the directory has free space and completes a test write within the timeout.
+     */
     static boolean canWrite(Path directory, Duration timeout) {
         var check =
                 CompletableFuture.supplyAsync(() -> DiskSensor.writeProblem(directory), DiskStallDetector::runOnPlatformThread);
@@ -131,8 +140,8 @@ public final class DiskStallDetector {
     }
 
     /**
-     * Writes there past the cache, and in place: what the file system has to write besides is no
-     * news. Waits for as long as the disk does.
+     * Overwrites the probe file in place and bypasses the page cache, so that other pending file
+     * system writes do not affect the result. Blocks for as long as the disk hangs.
      */
     public static void writeProbe(Path directory) throws IOException {
         var file = directory.resolve(PROBE_FILE);
@@ -156,7 +165,7 @@ public final class DiskStallDetector {
                 return FileChannel.open(file, StandardOpenOption.WRITE, ExtendedOpenOption.DIRECT);
             }
         } catch (IOException | UnsupportedOperationException e) {
-            // Some file systems in memory cannot do that.
+            // Some in-memory file systems do not support direct I/O.
         }
         return FileChannel.open(file, StandardOpenOption.WRITE, StandardOpenOption.DSYNC);
     }

@@ -18,8 +18,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What earlier VMs left where a VM of the same name has its legs. It is the users' data, also when
- * they deleted the VM: it is set aside for a new one, and comes back for an heir. Blocks.
+ * Handles the disk copies that deleted VMs have left on this server. The copies are still the
+ * user's data. When a new VM with the same name needs their directory, the directory is renamed
+ * ("set aside"). It is moved back if a VM inherits the disks.
+ *
+ * <p>A directory's owner is identified by the first epoch (VM instance number) recorded in it. All
+ * methods block.
  */
 final class FormerVmDisks {
     private static final Logger log = LoggerFactory.getLogger(FormerVmDisks.class);
@@ -38,7 +42,7 @@ final class FormerVmDisks {
         this.merger = merger;
     }
 
-    /** The VM's folder holds nothing but its own from here on. */
+    /** Ensures that the VM's directory holds only disks that the VM owns or inherits. */
     void claimDirectory(VmName vm, Epoch epoch, DiskHistory history) throws IOException {
         boolean inherits = !history.inheritedEpochs().isEmpty() || history.inheritance().isPresent();
         if (Files.exists(paths.directory(vm)) && (!belongsToVm(vm, history) || (inherits && isEmptyLeftover(vm)))) {
@@ -53,8 +57,8 @@ final class FormerVmDisks {
     }
 
     /**
-     * The disks of a VM of another name become this one's. On their way they lie under a name that
-     * tells whose they will be: whoever dies in the middle goes on from there.
+     * Transfers disks to this VM from a former VM that had a different name. The disks pass through
+     * a staging directory, so that the transfer can resume after a crash.
      */
     private void inherit(VmName vm, Epoch epoch, Epoch predecessorEpoch, Inheritance inheritance) throws IOException {
         var staging = paths.findStagingDirectory(vm, predecessorEpoch, inheritance.vm());
@@ -87,7 +91,10 @@ final class FormerVmDisks {
         return markers.firstEpoch(vm).map(history::owns).orElse(history.hasRun());
     }
 
-    /** Left by a removal that was cut short: whose it was is not known, and nothing is in it. */
+    /**
+     * Returns whether the directory has neither an owner nor any disks. An interrupted removal can
+     * leave it in that state.
+     */
     private boolean isEmptyLeftover(VmName vm) throws IOException {
         var marker = markers.readMarker(vm);
         return markers.firstEpoch(vm).isEmpty()
@@ -99,7 +106,7 @@ final class FormerVmDisks {
         var marker = markers.readMarker(vm);
         var unusedCopies = DiskCopyMarkers.isUnused(marker) ? marker.get().disks() : List.<String>of();
         if (isEmptyLeftover(vm) || (DiskCopyMarkers.isUnused(marker) && unusedCopies.containsAll(paths.diskNames(vm)))) {
-            // Copies of an image.
+            // No guest has written to these copies, so they can be deleted.
             remove(vm, unusedCopies);
             if (!Files.exists(paths.directory(vm))) {
                 return;
@@ -114,7 +121,10 @@ final class FormerVmDisks {
                 logSuffix);
     }
 
-    /** A new cluster waits for no file that cannot be read. */
+    /**
+     * Sets the directory aside even if its files are unreadable. Such files must not prevent this
+     * server from joining a new cluster.
+     */
     private void forceSetAside(VmName vm, Path setAsideDirectory) throws IOException {
         try {
             setAside(vm, setAsideDirectory);
@@ -134,10 +144,10 @@ final class FormerVmDisks {
     }
 
     /**
-     * Sets aside what VMs of an earlier cluster left, for good: epochs begin anew in a new cluster,
-     * so one that was noted there would be taken for one of a new VM.
-     *
-     * @param directory a VM's own, or one that was set aside before
+     * Permanently sets aside a directory that dates from a previous cluster, and erases its
+     * recorded epochs. Epoch numbering starts over in a new cluster, so a new VM could otherwise
+     * appear to own the directory.
+     * @param directory the VM's current directory, or a directory that was set aside earlier
      */
     void setAsideFromPreviousCluster(VmName vm, Path directory) throws IOException {
         var setAsideDirectory = directory;
@@ -165,7 +175,10 @@ final class FormerVmDisks {
         }
     }
 
-    /** Makes them whole if they can be. Returns what is to be said of them. */
+    /**
+     * Merges any overlays if possible.
+     * @return a log message suffix that describes the state of the disks
+     */
     private String tryMergeOverlays(VmName vm, Optional<Marker> marker) throws IOException {
         if (marker.filter(existingMarker -> existingMarker.kind() == Marker.Kind.OVERLAID).isEmpty()) {
             paths.removeOverlays(vm);
@@ -175,8 +188,8 @@ final class FormerVmDisks {
             merger.merge(vm, marker.get());
             return "";
         } catch (HypervisorException | IOException e) {
-            // No reason to keep the new VM waiting: the overlays name what is below them by a path
-            // that goes with them.
+            // A failed merge need not block the new VM. The overlays use relative backing paths, so
+            // they stay valid after the move.
             log.warn(
                     "Could not merge the overlays of former VM '{}'; keeping them next to its disks",
                     vm,
@@ -185,7 +198,9 @@ final class FormerVmDisks {
         }
     }
 
-    /** The folder stays only if somebody else's files are in it. */
+    /**
+     * Deletes the copies and their metadata. The directory is kept only if it holds unknown files.
+     */
     private void remove(VmName vm, List<String> diskNames) throws IOException {
         for (var disk : diskNames) {
             Files.deleteIfExists(paths.copyFile(vm, disk));

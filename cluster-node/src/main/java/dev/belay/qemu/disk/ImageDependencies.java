@@ -15,17 +15,20 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What a storage daemon opens because a disk's header names it.
- *
- * @param readableFiles backing files
+ * The files and NBD servers that a disk image depends on, according to its header. The QEMU storage
+ * daemon needs access to them.
+ * @param readableFiles the image, its backing files and their external data files
  * @param writableFiles the external data file of a writable image
- * @param servers backing images on NBD servers
+ * @param servers the NBD servers that provide backing images
  */
 public record ImageDependencies(List<String> readableFiles, List<String> writableFiles, List<URI> servers) {
     private static final Pattern NBD_URI = Pattern.compile("nbd://[\\d.]+:\\d+");
     private static final String DATA_FILE_POINTER = "/format-specific/data/data-file";
 
-    /** Blocks. Fails if a writable image refers to the node's own data. */
+    /**
+     * Reads the dependencies from the image's backing chain. Throws if a writable image refers to
+     * one of Belay's private files. This method blocks.
+     */
     public static ImageDependencies of(QemuSettings settings, DiskSpec disk) throws IOException {
         if (disk.kind() == DiskKind.MIRRORED || disk.path().isEmpty()) {
             return new ImageDependencies(List.of(), List.of(), List.of());
@@ -66,7 +69,11 @@ public record ImageDependencies(List<String> readableFiles, List<String> writabl
         return Path.of(file).toRealPath().resolveSibling("");
     }
 
-    /** A compromised daemon could have rewritten the header, to get the file at its next start. */
+    /**
+     * Throws if the file belongs to Belay itself or to another VM. A compromised storage daemon
+     * could rewrite the image's header and thereby gain access to such a file when the VM next
+     * starts.
+     */
     private static void rejectPrivateFile(QemuSettings settings, DiskSpec disk, Path file)
             throws IOException {
         var privatePaths = new ArrayList<>(settings.confinement().privatePaths());

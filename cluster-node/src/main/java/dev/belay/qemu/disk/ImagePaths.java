@@ -12,10 +12,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Where this server has the images of the cluster. Specifications name those without a path, for
- * each server has its own folder; QEMU needs one.
- *
- * @param uefi has the image that the flash memory of a VM with Secure Boot begins as
+ * Maps cluster images (disk images and ISOs that are replicated to every server) to local files. VM
+ * specifications refer to these images without a path, because each server has its own image
+ * directory.
+ * @param uefi provides the initial UEFI variable store (the "flash" disk) for Secure Boot
  */
 public record ImagePaths(Path root, UefiFiles uefi) {
     public static ImagePaths of(QemuSettings settings) {
@@ -26,7 +26,10 @@ public record ImagePaths(Path root, UefiFiles uefi) {
         return root.resolve(image.reference());
     }
 
-    /** The VM with a path for each image, whether or not the image is here. */
+    /**
+     * Returns the specification with a local path for each image, whether or not the file exists
+     * yet.
+     */
     public VmSpec resolve(VmSpec spec) {
         return spec.withDisks(spec.disks().stream().map(this::resolve).toList())
                 .withCdroms(resolve(spec.cdroms()));
@@ -50,7 +53,10 @@ public record ImagePaths(Path root, UefiFiles uefi) {
                 : path;
     }
 
-    /** Tells that the file is an image which is not here; empty: it is, or it is no image. */
+    /**
+     * Returns an error message if the path refers to a cluster image that is not on this server
+     * yet.
+     */
     public Optional<String> missingImageProblem(String file) {
         var path = Path.of(file);
         return root.equals(path.getParent()) && !Files.exists(path)

@@ -10,8 +10,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The raw files that {@code vm import} writes, in one directory per import. The VM's first start
- * links them into place, so that the data is neither copied nor stored twice.
+ * Locates the raw disk files created by {@code belay vm import}. Each import has its own directory.
+ * When the VM first starts, the files are hard-linked into its disk directory, which avoids copying
+ * the data.
  */
 public record ImportedDisks(Path root) {
     private static final Logger log = LoggerFactory.getLogger(ImportedDisks.class);
@@ -24,7 +25,7 @@ public record ImportedDisks(Path root) {
         return vm.value() + "." + disk.name() + ".raw";
     }
 
-    /** Whether the disk's image was imported for exactly this disk. */
+    /** Returns whether the disk's image is a file that was imported for this VM and this disk. */
     public boolean contains(VmName vm, DiskSpec disk) {
         return disk.format().equals("raw")
                 && disk.path()
@@ -33,14 +34,15 @@ public record ImportedDisks(Path root) {
                         .isPresent();
     }
 
-    /** Returns false if the image has to be copied instead. */
+    /** Hard-links the imported file into place. Returns false if it has to be copied instead. */
     boolean tryLink(VmName vm, DiskSpec disk, Path link) {
         if (!contains(vm, disk)) {
             return false;
         }
         var image = Path.of(disk.path().orElseThrow());
         try {
-            // Another link would be the disk of an earlier VM of this name.
+            // If the file already has a second link, an earlier VM with the same name has used it
+            // as a disk.
             if ((int) Files.getAttribute(image, "unix:nlink") > 1) {
                 return false;
             }

@@ -20,8 +20,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Reads, writes and flushes one NBD export, a request at a time. qemu-img cannot flush an export,
- * and would cost a process per request. Blocks.
+ * A minimal client for the Network Block Device (NBD) protocol. It reads, writes and flushes one
+ * export, one request at a time. Using qemu-img instead would require a process per request, and
+ * qemu-img cannot flush an export. All methods block.
  */
 public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
     private static final long GREETING_MAGIC = 0x4e42444d41474943L;
@@ -66,7 +67,10 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
         }
     }
 
-    /** A Unix socket has no read timeout, so the timeout applies to the whole connection. */
+    /**
+     * Connects over a Unix socket. Java has no read timeout for such sockets, so the connection is
+     * closed after {@link #TIMEOUT_MILLIS}, even if it is still in use.
+     */
     public static NbdClient open(Path path, String export) throws IOException {
         var description = "NBD export %s at %s".formatted(export, path);
         var socket = SocketChannel.open(StandardProtocolFamily.UNIX);
@@ -100,7 +104,7 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
         }
     }
 
-    /** The server's disk failed a request. The connection remains usable. */
+    /** Thrown when the server reports an error for a request. The connection remains usable. */
     public static final class DiskError extends IOException {
         private static final long serialVersionUID = 1;
 
@@ -109,7 +113,7 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
         }
     }
 
-    /** The server is running, but has no export of this name. */
+    /** Thrown when the server does not have the requested export. */
     public static final class UnknownExport extends IOException {
         private static final long serialVersionUID = 1;
 
@@ -133,7 +137,7 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
             replyType = readOptionReply();
         }
         if (replyType == REP_ERR_UNKNOWN) {
-            // Otherwise the server logs an error.
+            // Abort explicitly, or the server would log an error.
             writeOptionHeader(OPT_ABORT, 0);
             int _ = readOptionReply();
             throw new UnknownExport(description);
@@ -172,7 +176,7 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
         readReply(0);
     }
 
-    /** QEMU flushes the whole disk, including what other connections wrote. */
+    /** Flushes the whole disk. QEMU also flushes the data written through other connections. */
     @Override
     public void flush() throws IOException {
         writeRequest(CMD_FLUSH, 0, 0);
@@ -182,7 +186,7 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
     private void writeRequest(int command, long offset, int length) throws IOException {
         out.writeInt(REQUEST_MAGIC);
         out.writeInt(command);
-        out.writeLong(0); // the cookie
+        out.writeLong(0); // the request ID (NBD's "cookie")
         out.writeLong(offset);
         out.writeInt(length);
     }

@@ -18,11 +18,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 
-/** What {@code qemu-img} does for legs. Each step fails with the disk's name. Blocks. */
+/** Runs {@code qemu-img} to inspect, copy and merge disk files. All instance methods block. */
 public final class QemuImg {
     public static final long MIB = 1024 * 1024;
 
-    /** Shorter runs of zeros are written, because each hole slows down later syncs. */
+    /**
+     * Shorter runs of zeros are written as data instead of being left as holes, because each hole
+     * slows down later syncs.
+     */
     private static final long MIN_HOLE_BYTES = MIB;
 
     /** The unit in which {@link #dataBytes} counts. */
@@ -42,7 +45,10 @@ public final class QemuImg {
         truncationCheck = new ImageTruncationCheck(settings);
     }
 
-    /** In bytes: as large as its image, and as it shall be at least. */
+    /**
+     * Returns the disk's size in bytes, which is the larger of its image's size and its specified
+     * size.
+     */
     public long size(DiskSpec disk) {
         long imageBytes =
                 disk.path()
@@ -51,7 +57,7 @@ public final class QemuImg {
         return Math.max(imageBytes, disk.sizeMiB() * MIB);
     }
 
-    /** Bytes that a leg takes of this server's disk. */
+    /** Returns the space that a raw file occupies on this server. */
     long allocatedBytes(String disk, Path file) {
         var rawDisk = new DiskSpec(disk, DiskKind.MIRRORED, Optional.empty(), "raw", 0);
         return query(rawDisk, file.toString(), "info").path("actual-size").asLong();
@@ -64,12 +70,15 @@ public final class QemuImg {
                 image.toString());
     }
 
-    /** Only a measurement for qcow2 leaves out the holes. */
+    /**
+     * Returns the amount of data in an image. The output format is given as qcow2, because {@code
+     * qemu-img measure} excludes holes only for that format.
+     */
     public long dataBytes(DiskSpec disk, String image) {
         return query(disk, image, "measure", "-O", "qcow2").path("required").asLong();
     }
 
-    /** Fails if the disk's image is truncated. */
+    /** Throws if the disk's image is truncated. */
     void requireComplete(DiskSpec disk) {
         truncationCheck.requireComplete(disk);
     }
@@ -97,12 +106,12 @@ public final class QemuImg {
     }
 
     /**
-     * Copies an image into a raw file, which is removed if that fails.
-     *
+     * Copies an image into a new raw file. The file is deleted if the copy fails.
      * @param neededBytes the image's {@link #dataBytes}
      */
     void copy(DiskSpec disk, String image, long neededBytes, Path target) throws IOException {
-        // A full disk would hurt others, the journal's voter first of all.
+        // Do not fill the file system: other data is stored there too, most importantly the cluster
+        // log.
         long freeBytes = Files.getFileStore(target.getParent()).getUsableSpace();
         if (neededBytes > freeBytes) {
             throw new HypervisorException(
@@ -125,16 +134,19 @@ public final class QemuImg {
         }
     }
 
-    /** Filling small holes takes space, so they are kept unless the worst case fits. */
+    /**
+     * Returns the size of the smallest hole to preserve. Filling small holes takes space, so they
+     * are filled only if there is enough free space for the worst case.
+     */
     static long minHoleBytes(long dataBytes, long diskBytes, long freeBytes) {
         long worstCaseBytes = Math.min(diskBytes, dataBytes * (MIN_HOLE_BYTES / CLUSTER_BYTES));
         return worstCaseBytes <= freeBytes ? MIN_HOLE_BYTES : CLUSTER_BYTES;
     }
 
     /**
-     * Makes an empty one that finds what is below it also when their folder is moved.
-     *
-     * @param backingFile in the same folder
+     * Creates an empty overlay. It refers to its backing file by a relative name, so their
+     * directory can be moved.
+     * @param backingFile a file in the same directory
      */
     void createOverlay(DiskSpec disk, Path overlay, Path backingFile, String format) {
         var create =
@@ -145,8 +157,9 @@ public final class QemuImg {
     }
 
     /**
-     * Fails unless an overlay refers only to the file that it was created on. A compromised QEMU
-     * could have named any other, which {@link #commit} would then overwrite as root.
+     * Throws unless the given backing file is the overlay's only dependency. A compromised QEMU
+     * could point the overlay at any other file, which {@link #commit} would then overwrite as
+     * root.
      */
     void requireOverlayOf(String disk, Path overlay, Path backingFile, String format) {
         var header =
@@ -165,14 +178,14 @@ public final class QemuImg {
         }
     }
 
-    /** Writes an overlay into what is below it. */
+    /** Merges an overlay into its backing file. */
     void commit(String disk, Path overlay) {
         var commit =
                 QemuImgCommand.of(settings, "commit", "-p", "-d", "-f", "qcow2", overlay.toString());
         run("be merged with overlay " + overlay, disk, commit.toTool(), overlay.toFile().length());
     }
 
-    /** Reports progress unless {@code totalBytes} is 0. */
+    /** Runs the command and returns its output. Reports progress unless {@code totalBytes} is 0. */
     private String run(String action, String disk, Tool tool, long totalBytes) {
         Tool.Result result;
         try {

@@ -7,12 +7,18 @@ import java.util.Optional;
 import java.util.zip.CRC32C;
 
 /**
- * The format of the disk {@code tpm-state}: two slots with the same record, written one after the
- * other, so that a power cut damages at most one. A record is a magic number, the length and CRC32C
- * of swtpm's state file, and that file.
+ * Reads and writes a virtual TPM's state on the VM's {@code tpm-state} disk. The disk has two slots
+ * that hold the same record. They are written one after the other, so a power failure damages at
+ * most one slot.
+ *
+ * <p>A record wraps the state file of the TPM emulator (swtpm). It consists of a magic number, the
+ * file's length, its CRC32C and its contents.
  */
 public final class TpmSlots {
-    /** The reference TPM has less than 200 KiB of nonvolatile memory. */
+    /**
+     * Large enough, because the TPM reference implementation has less than 200 KiB of nonvolatile
+     * memory.
+     */
     public static final int SLOT_BYTES = 256 * 1024;
 
     private static final long MAGIC = 0x42454c4159545031L; // BELAYTP1
@@ -21,7 +27,7 @@ public final class TpmSlots {
 
     private TpmSlots() {}
 
-    /** The disk, as far as saving needs it. */
+    /** The disk that holds the slots. */
     public interface Disk {
         byte[] read(long offset, int length) throws IOException;
 
@@ -32,7 +38,7 @@ public final class TpmSlots {
 
     public static void save(Disk disk, byte[] state) throws IOException {
         var record = encodeSlot(state);
-        // The only intact slot must not be overwritten first.
+        // If only one slot is intact, overwrite that slot last.
         boolean onlyFirstIsIntact =
                 parse(disk.read(SLOT_BYTES, SLOT_BYTES)).isEmpty() && parse(disk.read(0, SLOT_BYTES)).isPresent();
         for (int offset : onlyFirstIsIntact ? new int[] {SLOT_BYTES, 0} : new int[] {0, SLOT_BYTES}) {
@@ -42,9 +48,8 @@ public final class TpmSlots {
     }
 
     /**
-     * Returns the saved state; empty if no save was ever completed.
-     *
-     * @param content the start of the disk
+     * Returns the saved state, or empty if no save was ever completed.
+     * @param content the first bytes of the disk, which contain the slots
      * @throws IOException if a state was saved, but no slot is intact
      */
     public static Optional<byte[]> load(byte[] content) throws IOException {
@@ -57,7 +62,7 @@ public final class TpmSlots {
         return state;
     }
 
-    /** Returns the start of a disk that holds this state. */
+    /** Returns the first bytes of a new disk, with the given state in both slots. */
     public static byte[] encodeDiskContent(byte[] state) {
         return ByteBuffer.allocate(2 * SLOT_BYTES).put(encodeSlot(state)).put(encodeSlot(state)).array();
     }

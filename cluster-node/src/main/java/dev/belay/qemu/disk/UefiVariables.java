@@ -19,9 +19,9 @@ import java.util.UUID;
 import java.util.stream.IntStream;
 
 /**
- * Adds Microsoft's 2023 Secure Boot certificates to an OVMF variable store, and keeps every other
- * variable. The layout is EDK II's authenticated variable format. The guest wrote the file, so
- * nothing in it is trusted.
+ * Adds Microsoft's 2023 Secure Boot certificates to a VM's UEFI variable store, and preserves all
+ * other variables. The file has the authenticated variable format of the OVMF (EDK II) firmware.
+ * The guest wrote the file, so nothing in it is trusted.
  */
 final class UefiVariables {
     private static final byte[] STORE_GUID = guid("aaf32c78-947b-439a-a180-2e144ec37792");
@@ -53,7 +53,10 @@ final class UefiVariables {
 
     private UefiVariables() {}
 
-    /** Replaces the file atomically, if a certificate is missing. Nothing may have it open. */
+    /**
+     * Adds any missing certificates by replacing the file atomically. No process may have the file
+     * open.
+     */
     static void enrollCertificates(Path file) throws IOException {
         try {
             require(Files.size(file) <= MAX_FILE_BYTES, "the file is too large");
@@ -71,8 +74,8 @@ final class UefiVariables {
     }
 
     /**
-     * Returns the store with the certificates, and without deleted variables if it had to change.
-     *
+     * Returns the store with the missing certificates added. A store that changes is also compacted
+     * by dropping its deleted variables.
      * @throws IllegalArgumentException if the store is malformed or full
      */
     static byte[] addCertificates(byte[] flashImage) throws IOException {

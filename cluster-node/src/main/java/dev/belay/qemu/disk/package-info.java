@@ -1,4 +1,7 @@
-/** The files behind VM disks: overlays and the local copies (legs) of mirrored disks. */
+/**
+ * Manages the files that store VM disks on this server, such as overlays and the local copies of
+ * mirrored disks.
+ */
 @NullMarked
 package dev.belay.qemu.disk;
 

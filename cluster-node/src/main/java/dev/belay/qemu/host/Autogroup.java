@@ -5,14 +5,15 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 
-/** How much of the processor a process's session gets beside others. */
+/** Sets the CPU share of a process's session through the Linux scheduler's autogroup feature. */
 public final class Autogroup {
     private Autogroup() {}
 
     /**
-     * Without CAP_SYS_ADMIN the kernel takes few such words a second, and says "try again". That is
-     * an {@link IOException} here; {@code Files.writeString} takes it for a fault of its own.
-     *
+     * Sets the session's nice value. Without CAP_SYS_ADMIN, the kernel accepts only a few writes
+     * per second and rejects the others with EAGAIN. This method uses a stream, which reports
+     * EAGAIN as an {@link IOException}; {@code Files.writeString} would treat it as an internal
+     * error.
      * @param file {@code /proc/PID/autogroup}
      */
     public static void setNice(Path file, int nice) throws IOException {

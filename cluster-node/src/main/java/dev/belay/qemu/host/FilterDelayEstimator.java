@@ -1,26 +1,27 @@
 package dev.belay.qemu.host;
 
 /**
- * How much of a lease is given away for the time that the kernel may take to hear of it: twice what
- * it took last, under load more than on a quiet machine. All in nanoseconds. Not thread-safe.
+ * Estimates how long an update of the kernel's packet filter takes. The filter may pass guest
+ * traffic only until the server's lease expires, but a filter entry's timeout starts only when the
+ * kernel applies the update. The caller therefore shortens the timeout by an allowance, which is
+ * twice the duration of the previous update.
+ *
+ * <p>All values are in nanoseconds. This class is not thread-safe.
  */
 public final class FilterDelayEstimator {
     private final long minAllowance;
     private long lastDuration;
 
-    /**
-     * @param minAllowance the least that is given away
-     */
     public FilterDelayEstimator(long minAllowance) {
         this.minAllowance = minAllowance;
     }
 
     /**
-     * Whoever tells the kernel looks afterwards whether this was enough. So one long stall is
-     * forgotten when nothing would be left of a lease: else nobody would ever try again, and find
-     * that it is over.
-     *
-     * @param remainingLease the longest that anything may stay open
+     * Returns the time to subtract from the timeout. If the estimate would use up the whole lease,
+     * the minimum is returned instead, so that a single slow update cannot prevent all further
+     * updates. This is safe because the caller checks afterward whether the allowance was
+     * sufficient.
+     * @param remainingLease the longest time for which any filter entry may still pass traffic
      */
     public long allowance(long remainingLease) {
         var estimate = Math.max(minAllowance, 2 * lastDuration);

@@ -4,7 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** The boot of this server's kernel: process numbers mean something in one of them only. */
+/** Identifies the current boot of this server. A PID is meaningful only within one boot. */
 public final class HostBoot {
     private HostBoot() {}
 
@@ -12,7 +12,7 @@ public final class HostBoot {
         return Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
     }
 
-    /** The release and build of the running kernel. */
+    /** Returns the release and build of the running kernel. */
     public static String kernelVersion() {
         try {
             return Files.readString(Path.of("/proc/version")).strip();

@@ -19,8 +19,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Tests KVM by booting the test guest. On some virtual servers /dev/kvm opens and QEMU starts, but
- * no ordinary guest runs.
+ * Tests KVM by booting a small Linux guest that ships with Belay. Opening /dev/kvm is not a
+ * sufficient test: under nested virtualization, QEMU sometimes starts but cannot run an ordinary
+ * guest.
  */
 public record KvmCheck(Path qemu, Path kernel, Path initrd) {
     public static final Path DEVICE = Path.of("/dev/kvm");
@@ -29,7 +30,10 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
     private static final Pattern KVM_ERROR =
             Pattern.compile("(KVM internal error|KVM: entry failed|error: kvm run failed).*");
 
-    /** In CPU time, so that load cannot cause it. Even emulation boots the whole guest in less. */
+    /**
+     * This limit is in CPU time so that a busy server does not fail the check. It exceeds the CPU
+     * time of a whole boot, even under emulation.
+     */
     private static final Duration MAX_CPU_TIME_WITHOUT_OUTPUT = Duration.ofSeconds(5);
 
     private static final Duration BOOT_TIMEOUT = Duration.ofSeconds(60);
@@ -42,7 +46,10 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
         }
     }
 
-    /** Empty if QEMU or the test guest, which the launcher names, is not installed. */
+    /**
+     * Returns a check, or empty if QEMU or the test guest is not installed. Belay's start script
+     * passes the guest's paths in environment variables.
+     */
     public static Optional<KvmCheck> of(Path qemu) {
         var kernel = Path.of(System.getenv().getOrDefault("BELAY_GUEST_KERNEL", ""));
         var initrd = Path.of(System.getenv().getOrDefault("BELAY_GUEST_INITRD", ""));
@@ -51,9 +58,12 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
                 : Optional.empty();
     }
 
-    /** Returns why the guest does not boot, as a clause. Blocks for some seconds. */
+    /**
+     * Boots the guest and returns an error message if the boot fails. This method blocks for
+     * several seconds.
+     */
     public Optional<String> findFailure() {
-        // With timeout, a stuck guest also ends if this process is killed.
+        // timeout(1) terminates a stuck guest even if this process is killed.
         var command =
                 new ArrayList<>(
                         List.of("timeout", Long.toString(BOOT_TIMEOUT.toSeconds()), qemu.toString()));
@@ -83,7 +93,10 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
         }
     }
 
-    /** Whether a {@link #findFailure} cannot be explained by a lack of memory or CPU time. */
+    /**
+     * Returns true if a message from {@link #findFailure} shows that KVM is broken. Other failures
+     * may be due to a lack of memory or CPU time.
+     */
     public static boolean isConclusive(String failure) {
         return failure.contains(NO_PROGRESS) || KVM_ERROR.matcher(failure).find();
     }

@@ -4,7 +4,7 @@ import dev.belay.decision.VmInput.Timing;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What was done and how long each took, measured here. */
+/** Measures the durations of the consecutive steps of an operation. */
 public final class LapTimer {
     private static final long NANOS_PER_MILLI = 1_000_000;
     private final List<Timing> timings = new ArrayList<>();

@@ -15,11 +15,11 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * Fills in what a file lacks that an earlier version wrote. Jackson would make it null, and whoever
- * reads a record does not expect that.
+ * Supplies defaults for fields that are missing from a JSON file written by an earlier version.
+ * Jackson would otherwise set them to null.
  *
- * <p>{@code usual} has a record of each class for which that is done; its components take the place
- * of missing ones.
+ * <p>The constructor takes a sample instance of each supported record class. The sample's values
+ * are the defaults.
  */
 final class MissingFieldDefaults extends BeanDeserializerModifier {
     private static final long serialVersionUID = 1;

@@ -11,10 +11,9 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * The disks that this machine is to mount, and those that it has.
- *
- * @param expected where /etc/fstab mounts one
- * @param mounted where one is mounted now
+ * Detects file systems that should be mounted on this machine but are not.
+ * @param expected the mount points listed in /etc/fstab
+ * @param mounted the mount points currently in use
  */
 public record Mounts(List<Path> expected, Set<Path> mounted) {
     private static final int OPTIONS_COLUMN = 3;
@@ -25,24 +24,21 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
         return of(readLines(FSTAB), readLines(PROC_MOUNTS));
     }
 
-    /** What this machine was to mount then, and what it has now. */
+    /** Returns a copy with the current mounts, without rereading /etc/fstab. */
     public Mounts refresh() {
         return new Mounts(expected, parseMountPoints(readLines(PROC_MOUNTS)));
     }
 
     private static List<String> readLines(Path file) {
         try {
-            // A name in another encoding must not hide the others.
+            // Files.readAllLines would reject the whole file if a single path were not valid UTF-8.
             return new String(Files.readAllBytes(file), StandardCharsets.UTF_8).lines().toList();
         } catch (IOException _) {
             return List.of();
         }
     }
 
-    /**
-     * @param fstabLines lines as in fstab(5)
-     * @param mountLines the same for what is mounted
-     */
+    /** Parses the expected and the current mounts, both in the format of fstab(5). */
     public static Mounts of(List<String> fstabLines, List<String> mountLines) {
         return new Mounts(
                 fstabLines.stream().flatMap(line -> parseMountPoint(line).stream()).toList(), parseMountPoints(mountLines));
@@ -66,10 +62,13 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
                 : Optional.empty();
     }
 
-    /** Where a disk should be mounted that is to hold this folder; empty: none is missing. */
+    /**
+     * Looks up the directory's mount point in /etc/fstab, and returns that mount point if nothing
+     * is mounted on it.
+     */
     public Optional<Path> findMissingMount(Path directory) {
         if (mounted.isEmpty()) {
-            // It is not known.
+            // The current mounts are unknown.
             return Optional.empty();
         }
         return expected.stream()
@@ -78,7 +77,7 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
                 .filter(mount -> !mounted.contains(mount) && !mounted.contains(realPath(mount)));
     }
 
-    /** The kernel tells where a disk is mounted without symbolic links. */
+    /** Resolves symbolic links, as the kernel does when it lists mount points. */
     private static Path realPath(Path mount) {
         try {
             return mount.toRealPath();

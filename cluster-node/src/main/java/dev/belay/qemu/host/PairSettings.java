@@ -8,25 +8,27 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * How VMs on two servers run.
- *
- * @param checkpointDelay what a pair begins with, unless its VM's budget is less: how long it is
- *     from one checkpoint to the next when nothing else asks for one. Each pauses the guest for
- *     tens of milliseconds, so shorter costs more; but one that is stuck because its second fell
- *     silent goes on at the next, so longer stalls longer
- * @param delayBounds what it may become
- * @param latencyBudget how long what a guest says shall be held back at most for the next
- *     checkpoint, when its VM does not say
- * @param pollInterval how often each half looks whether its connections to the other stand
- * @param hangTimeout how long QEMU may leave even an out-of-band command unanswered. Generous: a loaded
- *     server must not look like a dead one
- * @param joinTimeout how long the guest may be paused at the end of a raise before that is given up
- * @param stallTimeout how long a raise may make no progress before it is given up
- * @param mirrorTimeout how long the storage daemon with a copy of the disks of a VM at level
- *     RESTART may leave us unanswered; its guest's writes wait meanwhile
- * @param peerFlushInterval how often a primary flushes its peer's disks, if the guest has written
- * @param selfTestResultsDir where it is kept that a QEMU was seen to run VMs in lockstep; empty: every QEMU is
- *     trusted to
+ * Settings for VMs that use a pair of servers, for mirrored disks or for lockstep (QEMU COLO). A
+ * sync first copies the VM from the primary server to its peer. In lockstep, checkpoints then copy
+ * the guest's state repeatedly.
+ * @param checkpointDelay the initial interval between periodic checkpoints, capped by the VM's
+ * latency budget. Short intervals cost performance, because each checkpoint pauses the guest for
+ * tens of milliseconds. Long intervals prolong stalls, because an unresponsive peer can block the
+ * guest until the next checkpoint.
+ * @param delayBounds the range within which the checkpoint interval is adjusted
+ * @param latencyBudget how long guest output may wait for the next checkpoint, unless the VM sets
+ * its own budget
+ * @param pollInterval how often each pair member checks its connections to its peer
+ * @param hangTimeout how long QEMU may take to reply to an out-of-band command. The value is
+ * generous so that a busy server is not mistaken for a failed server.
+ * @param joinTimeout how long the guest may stay paused at the end of a sync before the sync is
+ * aborted
+ * @param stallTimeout how long a sync may make no progress before it is aborted
+ * @param mirrorTimeout how long the peer's storage daemon may take to respond if only the disks are
+ * mirrored. The guest's writes block in the meantime.
+ * @param peerFlushInterval how often a primary flushes its peer's disks while the guest is writing
+ * @param selfTestResultsDir the directory that records which QEMU builds passed the lockstep
+ * self-test, or empty to trust every build
  */
 @RecordBuilder
 public record PairSettings(
@@ -53,7 +55,7 @@ public record PairSettings(
                     Duration.ofSeconds(5),
                     Optional.empty());
 
-    /** For a pair that proves a QEMU. */
+    /** The settings for the lockstep self-test of a QEMU build. */
     public static final PairSettings SELF_TEST =
             of(
                     Duration.ofMillis(100),
@@ -62,18 +64,16 @@ public record PairSettings(
                     DEFAULT.mirrorTimeout(),
                     Optional.empty());
 
-    /** How long what this VM's guest says shall be held back at most. */
     public Duration latencyBudgetFor(VmSpec spec) {
         return spec.latencyBudgetMillis().map(Duration::ofMillis).orElse(latencyBudget);
     }
 
-    /** The first of its pair. */
     public Duration initialCheckpointDelay(VmSpec spec) {
         var budget = latencyBudgetFor(spec);
         return budget.compareTo(checkpointDelay) < 0 ? budget : checkpointDelay;
     }
 
-    /** The rest as usual. */
+    /** Creates settings with the given values and defaults for all others. */
     public static PairSettings of(
             Duration checkpointDelay,
             CheckpointDelayPolicy.Bounds delayBounds,

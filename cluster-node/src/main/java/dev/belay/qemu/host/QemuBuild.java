@@ -6,10 +6,13 @@ import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Optional;
 
-/** One program as it lies on the disk now: another size or time means that it was replaced. */
+/**
+ * Identifies an installed QEMU executable. A change in size or modification time shows that the
+ * executable was replaced.
+ */
 public record QemuBuild(Path program, long size, long modifiedMillis) {
 
-    /** Empty when it cannot be looked at. */
+    /** Returns empty if the file's attributes cannot be read. */
     public static Optional<QemuBuild> of(Path program) {
         try {
             var realPath = program.toRealPath();

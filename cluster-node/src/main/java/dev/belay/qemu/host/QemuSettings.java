@@ -6,24 +6,25 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * Where things are and how replicas run.
- *
+ * The programs, directories and options with which this server runs VMs.
  * @param qemuBinary {@code qemu-system-x86_64}
  * @param storageDaemon {@code qemu-storage-daemon}
- * @param qemuImg {@code qemu-img}
- * @param watchdog {@code belay-leash}
- * @param accel {@code kvm}, {@code tcg}, or several in order of preference with ':' between them
- * @param machine {@code pc} for the newest of that kind, or a versioned type
- * @param cpu empty: QEMU's default
- * @param runDir sockets and manifests; survives the node's JVM, not the server's boot. Short: a
- *     socket's path has at most 107 bytes
- * @param disksDir the VMs' own disks: legs and overlays
- * @param serverName tells two nodes on one kernel apart in names of taps and nft tables
- * @param nbdAddress where storage daemons listen
- * @param livenessPort there too, of the port that all leashes share; 0: none
- * @param killBudget how long before its deadline a leash acts
- * @param timeout how long a start may wait for any one program
- * @param pairs how VMs in lockstep run
+ * @param watchdog the program {@code belay-leash}, which pauses or kills a VM's processes when the
+ * server's lease (its permission to run VMs) expires
+ * @param accel {@code kvm}, {@code tcg}, or a colon-separated list in order of preference
+ * @param machine a versioned machine type, or {@code pc} for its latest version
+ * @param cpu the CPU model, or empty for QEMU's default
+ * @param runDir the directory for sockets and other runtime files, which survives a JVM restart but
+ * not a reboot. The path must be short, because socket paths are limited to 107 bytes.
+ * @param disksDir the directory for the VMs' local disk copies and overlays
+ * @param serverName keeps the names of tap devices and nftables tables unique when two nodes share
+ * a kernel
+ * @param nbdAddress the address on which storage daemons listen
+ * @param livenessPort a port on {@code nbdAddress}, or 0 for none. All watchdogs share it, and
+ * other nodes use it to check whether a VM's process is still running.
+ * @param killBudget how long before the lease expires a watchdog starts to pause or kill its
+ * process
+ * @param timeout how long to wait for any single program while starting a VM
  */
 @RecordBuilder
 public record QemuSettings(
@@ -51,7 +52,7 @@ public record QemuSettings(
         disksDir = disksDir.toAbsolutePath().normalize();
     }
 
-    /** The same, but for a QEMU that lies elsewhere; its programs have the same names there. */
+    /** Returns a copy of these settings that uses the QEMU programs in the given directory. */
     public QemuSettings withProgramsIn(Path directory) {
         return QemuSettingsBuilder.builder(this)
                 .qemuBinary(directory.resolve(qemuBinary.getFileName()))
@@ -64,12 +65,15 @@ public record QemuSettings(
         return QemuSettingsBuilder.builder(this).accel(newAccel).build();
     }
 
-    /** The library that is built from {@code seek.c}. VMs also run without it. */
+    /**
+     * Returns the optional library that is preloaded into QEMU to speed up its search for holes in
+     * sparse files.
+     */
     public Path seekLibrary() {
         return watchdog.resolveSibling("belay-seek.so");
     }
 
-    /** The TPM emulator next to QEMU, or else the one on the PATH. */
+    /** Returns the TPM emulator bundled with QEMU, falling back to the PATH. */
     public Path swtpm() {
         var bundled = qemuBinary.resolveSibling("swtpm");
         return Files.isExecutable(bundled) ? bundled : findProgram("", "swtpm");
@@ -83,7 +87,7 @@ public record QemuSettings(
         return new UefiFiles(qemuBinary);
     }
 
-    /** The configured program, or the one of that name on the PATH when none is configured. */
+    /** Returns the configured program, or searches the PATH if none is configured. */
     public static Path findProgram(String configured, String name) {
         if (!configured.isBlank()) {
             return Path.of(configured).toAbsolutePath();
@@ -95,7 +99,7 @@ public record QemuSettings(
                 return candidate.toAbsolutePath();
             }
         }
-        // Where a package would put it, so that the complaint names a sensible place.
+        // Fall back to the standard location so that the error message shows a sensible path.
         return Path.of("/usr/bin", name);
     }
 }

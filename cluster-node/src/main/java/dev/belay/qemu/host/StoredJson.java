@@ -13,7 +13,7 @@ import dev.belay.model.VmSpec;
 import java.util.List;
 import java.util.Optional;
 
-/** How records lie in files that a later process of the node reads. */
+/** The JSON mapper for state that a node saves in files and reads back after a restart. */
 public final class StoredJson {
     public static final ObjectMapper MAPPER = createMapper();
 

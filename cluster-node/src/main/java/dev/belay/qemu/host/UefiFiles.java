@@ -6,15 +6,16 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * The files of Debian's package {@code ovmf}: those that came with a QEMU, or else those that are
- * installed on this server.
- *
+ * Locates the UEFI firmware files of Debian's {@code ovmf} package. Files bundled with QEMU take
+ * precedence over those installed on this server.
  * @param qemu {@code qemu-system-x86_64}
  */
 public record UefiFiles(Path qemu) {
     private static final String OVMF_DIR = "usr/share/OVMF";
 
-    /** Empty: QEMU has that firmware itself. */
+    /**
+     * Returns the path of the firmware image, or empty for the BIOS, which QEMU provides itself.
+     */
     public Optional<Path> firmwareImage(Firmware firmware) {
         return switch (firmware) {
             case BIOS -> Optional.empty();
@@ -23,7 +24,10 @@ public record UefiFiles(Path qemu) {
         };
     }
 
-    /** The variables of a new VM with Secure Boot: it is on, and trusts Microsoft's keys. */
+    /**
+     * Returns the UEFI variables with which a new Secure Boot VM starts. They enable Secure Boot
+     * and include Microsoft's keys.
+     */
     public Path initialVariables() {
         return find("OVMF_VARS_4M.ms.fd");
     }

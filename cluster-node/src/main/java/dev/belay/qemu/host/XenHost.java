@@ -9,13 +9,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** What Xen reports to its control domain (dom0). Blocks. */
+/** Queries Xen from its control domain (dom0). All methods block. */
 public final class XenHost {
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(30);
     private static final Pattern SHUTDOWN_REASON =
             Pattern.compile("[0-9a-f-]{36} +(\\d+) +\\S+\\s*$");
 
-    /** The state of a guest. */
     public enum GuestState {
         RUNNING,
         POWERED_OFF,
@@ -34,7 +33,10 @@ public final class XenHost {
         }
     }
 
-    /** Returns the memory of the whole server, of which dom0's kernel sees only its own part. */
+    /**
+     * Returns the server's total memory, or empty outside dom0. Xen must be queried because dom0's
+     * kernel reports only the memory assigned to dom0.
+     */
     public static Optional<Integer> memoryMiB() {
         return Optional.of(List.of("xl", "info", "total_memory"))
                 .filter(_ -> isDom0())
@@ -44,8 +46,8 @@ public final class XenHost {
     }
 
     /**
-     * Asks Xen, because libvirt reports a reboot as a shutdown. Without an answer, the guest counts
-     * as running.
+     * Returns a guest's state. This method queries Xen directly, because libvirt reports a reboot
+     * as a shutdown. If Xen does not respond, the guest counts as running.
      */
     public static GuestState state(int domainId) {
         var output =

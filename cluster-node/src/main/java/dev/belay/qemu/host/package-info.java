@@ -1,6 +1,6 @@
 /**
- * Host-level utilities: settings, external commands, files and waiting. Independent of any running
- * QEMU.
+ * Host-level utilities for settings, external commands, files and waiting. None of them depends on
+ * a running QEMU.
  */
 @NullMarked
 package dev.belay.qemu.host;

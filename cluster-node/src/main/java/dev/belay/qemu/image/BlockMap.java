@@ -7,31 +7,36 @@ import java.io.IOException;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** Streams the output of {@code qemu-img map}, which may have millions of ranges. Blocks. */
+/** Streams the output of {@code qemu-img map}, which may have millions of ranges. */
 public final class BlockMap {
     private BlockMap() {}
 
     /**
-     * A part of the disk that has data.
-     *
-     * @param depth the index in the chain of the image that has it
-     * @param fileEnd where it ends in its file; 0 if QEMU does not say
+     * A byte range of the disk that contains data.
+     * @param depth which image in the backing chain holds the data; 0 is the top image
+     * @param fileEnd the data's end offset in the image file, or 0 if QEMU does not report it
      */
     public record Range(
             long start, long length, int depth, long fileEnd, boolean zero, boolean compressed) {}
 
-    /** Returns by how many bytes an intact file may end before its data does. */
+    /**
+     * Returns how many bytes a {@link Range#fileEnd} may exceed the file's length before the file
+     * counts as truncated.
+     */
     public static long truncationTolerance(String format) {
         return switch (format) {
             case "vmdk", "vpc", "vdi" -> 0;
             // QEMU rounds the size up to whole sectors.
             case "raw" -> 511;
-            // The last cluster need not be written to its end.
+            // The image's last cluster may be only partly written.
             default -> 64 * 1024;
         };
     }
 
-    /** Passes each range to {@code rangeConsumer} on another thread. What that throws is passed on. */
+    /**
+     * Passes each range to the consumer, which runs on another thread. Blocks until all ranges have
+     * been read, and rethrows any exception from the consumer.
+     */
     public static Tool.Result read(
             QemuSettings settings,
             List<String> imageArgs,

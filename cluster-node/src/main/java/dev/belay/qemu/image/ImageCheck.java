@@ -14,7 +14,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Whether the files that disks are, or begin as, can be used on this server. Blocks. */
+/**
+ * Checks whether a VM's disk files, source images and ISOs can be used on this server. All methods
+ * block.
+ */
 public final class ImageCheck {
     private static final int MAX_BACKING_FILES = 64;
 
@@ -26,7 +29,7 @@ public final class ImageCheck {
         this.truncationCheck = new ImageTruncationCheck(settings);
     }
 
-    /** What was found out, or why it cannot be used. */
+    /** A file's detected format, or the reason why the file cannot be used. */
     public sealed interface FormatResult {}
 
     public record Format(String format) implements FormatResult {}
@@ -34,10 +37,12 @@ public final class ImageCheck {
     public record Unusable(String reason) implements FormatResult {}
 
     /**
-     * The format of a disk's file for which nobody gave one. Looked for once, before the VM is
-     * made, and kept with it: a guest could write a header into its raw disk that makes it look
-     * like qcow2, with any file of the server below it. So it is never guessed for a file that a
-     * guest may have written to.
+     * Detects the format of a disk that has no explicit format. This runs once, before the VM is
+     * created, and the result is stored with the VM.
+     *
+     * <p>The format is never inferred from content that a guest may have written. Otherwise a guest
+     * could write a qcow2 header to its raw disk, declare any file on the server as the backing
+     * file, and then read that file.
      */
     public FormatResult detectFormat(DiskSpec disk, String path) {
         var formatFromName = ImageNames.format(path);
@@ -53,7 +58,8 @@ public final class ImageCheck {
                 case ImageContent.Qcow2 _ -> new Format("qcow2");
                 case ImageContent.DifferencingVhd _ ->
                         new Unusable(describe(disk, path) + " " + ImageContent.DifferencingVhd.PROBLEM);
-                // A volume may hold anything, and none is downloaded.
+                // Skip block devices: the remedy is meant for downloaded files, and a device may
+                // legitimately hold any data.
                 case ImageContent.Unsupported(var description, var remedy) when !path.startsWith("/dev/") ->
                         new Unusable(
                                 "%s is %s. On this server, run: %s. Then specify the new file. To present the file to the guest unchanged, set format: raw."
@@ -77,7 +83,7 @@ public final class ImageCheck {
                 || info.json().at("/format-specific/data").has("data-file");
     }
 
-    /** What is wrong with a file that can be read. */
+    /** Returns the problems of a file that is known to be readable. */
     public List<String> problems(DiskSpec disk, String path) {
         var problems = new ArrayList<String>();
         var description = describe(disk, path);
@@ -106,8 +112,8 @@ public final class ImageCheck {
     }
 
     /**
-     * Tells why a new disk cannot begin as its image is now, though it opens; empty: it can. The
-     * files that an image is built on count, too.
+     * Returns why a new disk cannot use this image yet. Neither the image nor its backing files may
+     * be truncated or still open for writing.
      */
     public Optional<String> newDiskProblem(DiskSpec disk, String path) {
         var file = path;
@@ -135,7 +141,7 @@ public final class ImageCheck {
         return Optional.empty();
     }
 
-    /** Tells why a file that can be read is of no use in a CD drive; empty: it may be. */
+    /** Returns why a readable file cannot be used in a CD drive, if there is a known reason. */
     public Optional<String> isoProblem(String drive, String path) {
         return isoContentProblem(Path.of(path))
                 .map(reason -> "The ISO for drive '%s' (%s) %s".formatted(drive, quote(path), reason));
@@ -166,14 +172,13 @@ public final class ImageCheck {
         return "The file for disk '%s' (%s)".formatted(disk.name(), quote(path));
     }
 
-    /** The first file that is not there of those that an image is built on. */
     private Optional<String> findMissingBackingFile(JsonNode image) {
         var currentImage = image;
         for (int depth = 0; depth < MAX_BACKING_FILES; depth++) {
             var file =
                     currentImage.path("full-backing-filename")
                             .asText(currentImage.path("backing-filename").asText());
-            // Others are served by something, and QEMU knows how to reach it.
+            // The chain ends here, or continues at a URL that QEMU resolves itself.
             if (!file.startsWith("/")) {
                 return Optional.empty();
             }
@@ -185,7 +190,7 @@ public final class ImageCheck {
         return Optional.empty();
     }
 
-    /** The path in quotes where it needs them, so that blanks at its end can be seen. */
+    /** Quotes the path if necessary, so that trailing spaces are visible. */
     private static String quote(String path) {
         return Tool.shellQuote(path);
     }
@@ -193,14 +198,16 @@ public final class ImageCheck {
     private record ImageInfo(Tool.Result result, JsonNode json) {}
 
     /**
-     * @param format empty: as QEMU finds out, which does the same when it opens the image
+     * Runs {@code qemu-img info}. If the format is empty, QEMU probes it, as it would when opening
+     * the image.
      */
     private ImageInfo queryInfo(String path, String format) {
         return queryInfo(path, format, true);
     }
 
     /**
-     * @param ignoreWriteLock whether a program that writes to it, here or elsewhere, is no trouble
+     * Runs {@code qemu-img info}.
+     * @param ignoreWriteLock whether to ignore a write lock held by another process on any server
      */
     private ImageInfo queryInfo(String path, String format, boolean ignoreWriteLock) {
         var command = QemuImgCommand.of(settings, "info", "--output=json");

@@ -9,22 +9,25 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 
-/** What a file holds, by its first bytes: its name may say anything. */
+/**
+ * The type of a file's content, detected from its first bytes because its name may be misleading.
+ */
 public sealed interface ImageContent {
-    /** Enough for the marks of all that is known here. */
+    /** Enough to cover every known signature. */
     int HEAD_BYTES = 512;
 
     record Qcow2() implements ImageContent {}
 
     /**
-     * Cannot be used as it is.
-     *
-     * @param description with an article
-     * @param remedy a command that makes it usable
+     * Content that must be converted, unpacked or downloaded again before use.
+     * @param description the kind of content, such as "a ZIP archive"
+     * @param remedy a command that produces a usable file
      */
     record Unsupported(String description, String remedy) implements ImageContent {}
 
-    /** A VHD that holds only the changes to a parent, as a Hyper-V checkpoint does. */
+    /**
+     * A VHD that holds only the changes relative to a parent disk, such as a Hyper-V checkpoint.
+     */
     record DifferencingVhd() implements ImageContent {
         static final String REMEDY =
                 "Merge it with its parent first: in Hyper-V delete the checkpoint or use Merge-VHD; in XenServer export the whole disk.";
@@ -32,10 +35,10 @@ public sealed interface ImageContent {
                 "is a differencing VHD and does not contain its parent's data. " + REMEDY;
     }
 
-    /** Nothing that is known: a raw disk is made of anything. */
+    /** Content without a known signature, which may be a raw disk. */
     record Unrecognized() implements ImageContent {}
 
-    /** Blocks. */
+    /** Reads the start of the file. This method blocks. */
     static ImageContent of(Path file) throws IOException {
         try (var in = new RandomAccessFile(file.toFile(), "r")) {
             var head = new byte[HEAD_BYTES];
@@ -45,11 +48,12 @@ public sealed interface ImageContent {
     }
 
     static ImageContent of(byte[] head, String file) {
-        // Version 1 has the same mark, and is another format.
+        // The old qcow format (version 1) starts with the same four bytes as qcow2.
         if (hasMagic(head, 0, "QFI\u00fb") && !hasMagic(head, 0, Signature.QCOW.magic)) {
             return new Qcow2();
         }
-        // QEMU would read zeros in place of its parent.
+        // VHD disk type 4 is a differencing disk. QEMU would read zeros in place of the parent's
+        // data.
         if (hasMagic(head, 0, Signature.VHD.magic) && hasMagic(head, 60, "\0\0\0\4")) {
             return new DifferencingVhd();
         }
@@ -72,7 +76,7 @@ public sealed interface ImageContent {
                 && Arrays.equals(head, offset, offset + bytes.length, bytes, 0, bytes.length);
     }
 
-    /** Marks in ISO 8859-1. */
+    /** The magic bytes of unsupported formats, written as ISO 8859-1 strings. */
     enum Signature {
         QCOW(0, "QFI\u00fb\0\0\0\1", "an old qcow image (version 1)", convertCommand("qcow")),
         QED(0, "QED\0", "a QED image", convertCommand("qed")),

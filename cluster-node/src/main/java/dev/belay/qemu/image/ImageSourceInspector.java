@@ -19,9 +19,9 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Looks at files that are to become images of the cluster: people have many kinds of them. One that
- * is built on other files is refused, as whoever made it could name any file of this server.
- * Blocks.
+ * Inspects a disk image or ISO before it is imported into the cluster's image store. An image with
+ * a backing file is rejected, because a malicious image could declare any file on this server as
+ * its backing file. All methods block.
  */
 public final class ImageSourceInspector {
     private static final Set<String> NATIVE_FORMATS = Set.of("raw", "qcow2");
@@ -35,12 +35,12 @@ public final class ImageSourceInspector {
     }
 
     /**
-     * What such a file is.
-     *
-     * @param format as qemu-img calls it
-     * @param iso whether it is for CD drives: then it stays as it is
-     * @param virtualSize of the disk, in bytes
-     * @param fileLengths of its files, by the offset on the disk at which each starts
+     * Describes a file to import.
+     * @param format the format's name in qemu-img
+     * @param iso whether the file is an ISO, which is imported without conversion
+     * @param virtualSize the size of the virtual disk, in bytes
+     * @param fileLengths the length of each file of the image, keyed by the virtual disk offset
+     * where that file's data starts
      */
     public record Source(
             Path file, String format, boolean iso, long virtualSize, NavigableMap<Long, Long> fileLengths) {
@@ -49,7 +49,7 @@ public final class ImageSourceInspector {
         }
     }
 
-    /** Fails with what is wrong with the file, and what to do. */
+    /** Describes the file, or throws an exception that states its problem and the remedy. */
     public Source inspect(Path file) throws IOException {
         var content = ImageContent.of(file);
         var descriptor = readVmdkDescriptor(file);
@@ -61,7 +61,8 @@ public final class ImageSourceInspector {
                             throw unusableFileError(file, ImageContent.DifferencingVhd.PROBLEM);
                     case ImageContent.Unrecognized _ ->
                             queryInfo(file, "-f", descriptor.isPresent() ? "vmdk" : "raw");
-                    // Its mark tells qemu-img what it is; no guest wrote that.
+                    // Letting qemu-img probe the format is safe here, because a guest did not write
+                    // this header.
                     case ImageContent.Unsupported _ -> queryInfo(file);
                 };
         var format = info.path("format").asText();
@@ -103,7 +104,10 @@ public final class ImageSourceInspector {
         }
     }
 
-    /** A disk's length, too, which file systems do not know. */
+    /**
+     * Returns the length of a file or block device. File attributes do not report a device's
+     * length.
+     */
     private static long length(Path file) throws IOException {
         try (var channel = FileChannel.open(file)) {
             return channel.size();
@@ -111,9 +115,9 @@ public final class ImageSourceInspector {
     }
 
     /**
-     * Returns the lengths of its files. A VMDK may have other files in its folder. A guest with a
-     * raw disk there can write such a list of files, too, so none is taken that may be another
-     * guest's disk.
+     * Rejects dependencies on other files, and returns the lengths of the image's own files. Only a
+     * VMDK may consist of several files, which must be .vmdk files in one directory. Otherwise a
+     * guest could write a VMDK descriptor to its raw disk and thereby import another VM's disk.
      */
     private static NavigableMap<Long, Long> validateAndMeasureFiles(
             Path file, JsonNode info, boolean hasParent) throws IOException {
@@ -150,7 +154,10 @@ public final class ImageSourceInspector {
         return file.toRealPath().resolveSibling("");
     }
 
-    /** Returns the most space that the image will take. Reads all of the source's tables. */
+    /**
+     * Returns an upper bound on the size of the imported image. This can be slow, because it reads
+     * all of the source's allocation tables.
+     */
     public long neededBytes(Source source, Tool.Listener listener) throws IOException {
         if (source.iso()) {
             return source.virtualSize();
@@ -192,8 +199,8 @@ public final class ImageSourceInspector {
     }
 
     /**
-     * Fails if an image ends before its data does. QEMU would read zeros there. Takes longer than
-     * {@link #inspect}.
+     * Throws if the image is truncated, since QEMU would read the missing data as zeros. Takes
+     * longer than {@link #inspect}.
      */
     public void requireComplete(Source source, Tool.Listener listener) throws IOException {
         if (NATIVE_FORMATS.contains(source.format())) {

@@ -16,19 +16,25 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * Notices an image that ends too early, because it was cut off or is still being copied. QEMU reads
- * zeros where its bytes should be, and says nothing.
+ * Detects a disk image that is truncated or still being copied. QEMU would silently read zeros in
+ * place of the missing bytes.
  *
- * <p>An image's own tables say where it ends. Only their ends are read, so that a large image takes
- * no longer than a small one. Blocks.
+ * <p>The expected length is derived from the image's metadata tables. Only their last entries are
+ * read, so this is fast even for a large image. All methods block.
  */
 public final class ImageTruncationCheck {
     static final long MIB = 1024 * 1024;
 
-    /** A server that is asked whether it can run a VM has three seconds for all of the answer. */
+    /**
+     * Short, because the cluster waits only three seconds for a server to report whether it can run
+     * a VM.
+     */
     private static final Duration QUICK_CHECK_TIMEOUT = Duration.ofMillis(1_500);
 
-    /** The exit statuses of {@code qemu-img check} for an image that lacks nothing. */
+    /**
+     * The exit statuses of {@code qemu-img check} if no data is missing: 0 (consistent) and 3 (only
+     * leaked clusters).
+     */
     private static final Set<Integer> COMPLETE_EXIT_STATUSES = Set.of(0, 3);
 
     private static final Set<String> CHECKED_FORMATS = Set.of("raw", "qcow2");
@@ -36,7 +42,7 @@ public final class ImageTruncationCheck {
     private static final int MIN_CLUSTER_BITS = 9;
     private static final int MAX_CLUSTER_BITS = 21;
 
-    /** QEMU opens none with a larger table. */
+    /** QEMU does not open an image with a larger table. */
     private static final int MAX_REFCOUNT_TABLE_BYTES = 8 * 1024 * 1024;
 
     private final QemuSettings settings;
@@ -46,12 +52,13 @@ public final class ImageTruncationCheck {
     }
 
     /**
-     * Tells what is wrong with the end of an image, in words that follow its name; empty: nothing.
-     *
-     * @param format others than raw and qcow2 are not looked into
+     * Returns the problem, or empty if none was found. The text starts with a verb, so the caller
+     * must prepend the image's name.
+     * @param format the image's format; only raw and qcow2 images are checked
      */
     Optional<String> findProblem(Path image, String format) {
-        // A large image is not checked in time. It is checked again before it is used.
+        // A timeout on a large image counts as a pass, because the image is checked again before
+        // use.
         return findProblem(
                 image,
                 format,
@@ -80,12 +87,15 @@ public final class ImageTruncationCheck {
         }
     }
 
-    /** Like {@link #findProblem}, but takes as long as the image needs. */
+    /** Like {@link #findProblem}, but lets {@code qemu-img check} run to completion. */
     Optional<String> findProblemWithoutTimeout(Path image, String format) {
         return findProblem(image, format, command -> isComplete(command.toTool().run()));
     }
 
-    /** Keeps a guest that never ran from beginning with half a disk. */
+    /**
+     * Throws if the disk's image is truncated, so that a new guest never starts with a partial
+     * disk.
+     */
     public void requireComplete(DiskSpec disk) {
         disk.path()
                 .flatMap(image -> findProblemWithoutTimeout(Path.of(image), disk.format()))
@@ -99,8 +109,9 @@ public final class ImageTruncationCheck {
     }
 
     /**
-     * Has QEMU look at all tables, as after a crash an image may count bytes that it does not use.
-     * One that a guest is writing to has an end that moves.
+     * Returns a command that reads all of the image's tables to confirm a suspected truncation. The
+     * qcow2 refcounts alone can cause a false alarm: a crash may have leaked clusters, or the image
+     * may be in use and still growing.
      */
     private QemuImgCommand checkCommand(Path image) {
         return QemuImgCommand.of(settings, "check", "-q", "-f", "qcow2", image.toString());
@@ -120,7 +131,10 @@ public final class ImageTruncationCheck {
         }
     }
 
-    /** The beginning of the last cluster that is in use, as the image counts them itself. */
+    /**
+     * Returns the minimum length of a qcow2 file. The file must extend into the last cluster that
+     * has a nonzero refcount.
+     */
     private static long minQcow2Length(FileChannel file) throws IOException {
         var header = read(file, 0, QCOW2_HEADER_BYTES);
         if (header.limit() < QCOW2_HEADER_BYTES) {
@@ -128,7 +142,7 @@ public final class ImageTruncationCheck {
         }
         int clusterBits = header.getInt(20);
         if (clusterBits < MIN_CLUSTER_BITS || clusterBits > MAX_CLUSTER_BITS) {
-            return 0; // QEMU opens no such image, and says why.
+            return 0; // QEMU rejects such an image with its own error message.
         }
         long clusterBytes = 1L << clusterBits;
         int version = header.getInt(4);
@@ -160,11 +174,11 @@ public final class ImageTruncationCheck {
         return 0;
     }
 
-    /** Reads as many of these bytes as there are. */
+    /** Reads up to {@code length} bytes, stopping at the end of the file. */
     static ByteBuffer read(FileChannel file, long offset, int length) throws IOException {
         var bytes = ByteBuffer.allocate(Math.max(0, length)).order(ByteOrder.BIG_ENDIAN);
         while (bytes.hasRemaining() && file.read(bytes, offset + bytes.position()) > 0) {
-            // Goes on where the last read ended.
+            // Continue until the buffer is full or the file ends.
         }
         return bytes.flip();
     }

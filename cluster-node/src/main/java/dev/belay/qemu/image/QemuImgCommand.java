@@ -19,7 +19,7 @@ public final class QemuImgCommand {
         return new QemuImgCommand().with(settings.qemuImg().toString()).with(args);
     }
 
-    /** Begins a conversion that reports its progress. */
+    /** Returns a {@code convert} command with progress output enabled. */
     public static QemuImgCommand convert(QemuSettings settings) {
         return of(settings, "convert", "-p");
     }
@@ -29,42 +29,51 @@ public final class QemuImgCommand {
         return this;
     }
 
-    /** Lowers the CPU priority, so that guests go first. */
+    /** Runs the command under {@code nice}, so that guests take precedence for CPU time. */
     public QemuImgCommand withLowPriority(String... niceOptions) {
         command.addAll(0, List.of(niceOptions));
         command.addFirst("nice");
         return this;
     }
 
-    /** By default, every 4 KiB of zeros would become a hole, and fragment the target. */
+    /**
+     * Leaves holes only for at least 1 MiB of zeros. The default of 4 KiB would fragment the target
+     * file.
+     */
     public QemuImgCommand withoutSmallHoles() {
         return with("-S", "1M");
     }
 
     /**
-     * Sets whether writes bypass the page cache. Otherwise gigabytes may be flushed at once, and a
-     * drive that is unresponsive for seconds counts as failed.
+     * Sets whether writes bypass the page cache. Cached writes may be flushed gigabytes at a time.
+     * That can stall the drive for seconds, and Belay would then treat the drive as failed.
      */
     public QemuImgCommand withDirectWrites(boolean direct) {
         return with("-t", direct ? "none" : "writeback");
     }
 
-    /** Runs a command whose total time is limited. */
+    /** Runs the command with a limit on its total run time. */
     public Tool.Result run(Duration timeout) {
         return Tool.run(timeout, command);
     }
 
-    /** Prepares a command that may run for as long as it makes progress. */
+    /**
+     * Returns a runner for this command. The runner times out only if the command stops making
+     * progress.
+     */
     public Tool toTool() {
         return Tool.of(command);
     }
 
-    /** Like {@link #toTool}, and parses the output of {@code info} or {@code measure}. */
+    /** Like {@link #toTool}, but also parses the JSON output of {@code info} or {@code measure}. */
     public Tool toJsonReadingTool(Consumer<JsonNode> jsonConsumer) {
         return toTool().withOutputReader(output -> jsonConsumer.accept(StoredJson.MAPPER.readTree(output)));
     }
 
-    /** Like {@link #toTool}, and streams the extents of {@code map}, which may be millions. */
+    /**
+     * Like {@link #toTool}, but also parses the output of {@code map}. The extents are streamed,
+     * because there may be millions.
+     */
     public Tool toExtentReadingTool(Consumer<JsonNode> extentConsumer) {
         var reader = StoredJson.MAPPER.readerFor(JsonNode.class);
         return toTool().withOutputReader(output -> {
@@ -76,7 +85,9 @@ public final class QemuImgCommand {
         });
     }
 
-    /** Whether it did nothing because another program has the image open and writes to it. */
+    /**
+     * Returns whether the command failed because another process has locked the image for writing.
+     */
     static boolean isLockFailure(Tool.Result result) {
         return !result.isSuccess() && result.output().contains(" lock");
     }

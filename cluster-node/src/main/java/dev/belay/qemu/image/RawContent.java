@@ -7,8 +7,8 @@ import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Tells how long a raw disk must be for what is on it: partitions, a CD, or an ext file system. No
- * system could use one that is shorter.
+ * Determines the minimum length of a raw disk image from its partition table or file system (ISO
+ * 9660 or ext2/3/4). If the file is shorter than that, it has been truncated.
  */
 final class RawContent {
     private static final int SECTOR_BYTES = 512;
@@ -17,7 +17,7 @@ final class RawContent {
     private static final int MBR_ENTRY_BYTES = 16;
     private static final int GPT_PROTECTIVE_TYPE = 0xEE;
 
-    /** All systems make as many; a table with more is not read. */
+    /** The standard table size. A larger table is ignored. */
     private static final int MAX_GPT_ENTRIES = 128;
 
     private static final int GPT_ENTRY_BYTES = 128;
@@ -30,7 +30,7 @@ final class RawContent {
 
     private RawContent() {}
 
-    /** In bytes; 0 when it holds nothing that is known here. */
+    /** Returns the minimum length in bytes, or 0 if the content is not recognized. */
     static long minLength(FileChannel disk) throws IOException {
         var bootSector = read(disk, 0, SECTOR_BYTES);
         if (bootSector.limit() < SECTOR_BYTES) {
@@ -38,7 +38,8 @@ final class RawContent {
         }
         var cdDescriptor = read(disk, CD_DESCRIPTOR_OFFSET, SECTOR_BYTES);
         if (startsWith(cdDescriptor, "\1CD001")) {
-            // Such an image may have partitions, too, for sticks. They are rounded up.
+            // Use the ISO's volume size. A hybrid ISO also has a partition table for booting from
+            // USB, but its partition sizes are rounded up.
             return Integer.toUnsignedLong(cdDescriptor.getInt(80)) * Short.toUnsignedInt(cdDescriptor.getShort(128));
         }
         var gptHeader = read(disk, SECTOR_BYTES, SECTOR_BYTES);
@@ -52,7 +53,10 @@ final class RawContent {
         return bootSector.getShort(510) == (short) 0xAA55 ? lastMbrPartitionEnd(bootSector) : 0;
     }
 
-    /** Whether it is for CD drives. Some of Windows have only what UDF writes there. */
+    /**
+     * Returns whether the file is a CD or DVD image. Some Windows images have only a UDF
+     * descriptor.
+     */
     static boolean isIso(FileChannel file) throws IOException {
         var descriptor = read(file, CD_DESCRIPTOR_OFFSET, SECTOR_BYTES);
         return startsWith(descriptor, "\1CD001") || startsWith(descriptor, "\0BEA01");
@@ -78,7 +82,7 @@ final class RawContent {
             int bootFlag = Byte.toUnsignedInt(bootSector.get(offset));
             int type = Byte.toUnsignedInt(bootSector.get(offset + 4));
             if (bootFlag != 0 && bootFlag != 0x80) {
-                return 0; // It is a file system's first sector, which ends in the same mark.
+                return 0; // Not an MBR, but a file system's boot sector with the same signature.
             }
             if (type != 0 && type != GPT_PROTECTIVE_TYPE) {
                 long startSector = Integer.toUnsignedLong(bootSector.getInt(offset + 8));

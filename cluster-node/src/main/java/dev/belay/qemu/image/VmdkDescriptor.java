@@ -11,11 +11,12 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * The text that describes a VMDK. QEMU ignores its encoding and sector size, and skips or repeats
- * extents without an error, so its reading has to be checked.
+ * Parses the text descriptor of a VMDK to detect disks that QEMU would misread. QEMU ignores the
+ * descriptor's encoding and sector size, and can silently skip or repeat extents (the files that
+ * hold the data).
  */
 public final class VmdkDescriptor {
-    /** QEMU reads no more of a descriptor. */
+    /** QEMU reads at most this many bytes of a descriptor. */
     public static final int MAX_BYTES = 1 << 20;
 
     private static final int SECTOR_BYTES = 512;
@@ -27,14 +28,18 @@ public final class VmdkDescriptor {
     private final boolean isEmbedded;
     private final boolean isExtentWithoutDescriptor;
 
-    /** Values have one character per byte. */
+    /** The values are undecoded, with one character per byte. */
     private final Map<String, String> settings = new HashMap<>();
 
     private long totalSectors;
     private Optional<String> unsupportedExtent = Optional.empty();
     private boolean hasUtf8Names = true;
 
-    /** Parses the first {@link #MAX_BYTES} of a descriptor, or of a sparse file that embeds one. */
+    /**
+     * Parses a descriptor.
+     * @param head the first {@link #MAX_BYTES} bytes of a descriptor file, or of a sparse extent
+     * with an embedded descriptor
+     */
     public VmdkDescriptor(byte[] head) {
         var text = new String(head, StandardCharsets.ISO_8859_1);
         isEmbedded = text.startsWith("KDMV");
@@ -74,7 +79,10 @@ public final class VmdkDescriptor {
         return decode(undecodedText, StandardCharsets.UTF_8).indexOf('\ufffd') < 0;
     }
 
-    /** Returns whether the file is any part of a VMDK other than a flat extent. */
+    /**
+     * Returns whether the file is a VMDK descriptor or sparse extent. A flat extent has no header
+     * and cannot be recognized.
+     */
     boolean isVmdk() {
         return isEmbedded || isExtentWithoutDescriptor || (totalSectors > 0 && settings.containsKey("createtype"));
     }
@@ -87,7 +95,10 @@ public final class VmdkDescriptor {
         return setting("encoding").matches("[A-Za-z][\\w-]{0,39}") ? setting("encoding") : "UNKNOWN";
     }
 
-    /** Returns the path that the parent disk had on the old host. */
+    /**
+     * Returns the parent disk's path as recorded by the host that created the VMDK, or empty if no
+     * parent is recorded.
+     */
     public Optional<String> parent() {
         var hint = setting("parentfilenamehint");
         var charset =
@@ -98,9 +109,8 @@ public final class VmdkDescriptor {
     }
 
     /**
-     * Why a VMDK cannot be used.
-     *
-     * @param cause follows the file's name
+     * The reason why a VMDK cannot be used.
+     * @param cause starts with a verb, so the caller must prepend the file's name
      */
     public record Defect(String cause, String remedy) {}
 
@@ -108,7 +118,7 @@ public final class VmdkDescriptor {
         return Optional.of(new Defect(cause, remedy));
     }
 
-    /** Returns what is wrong regardless of how QEMU reads the file. */
+    /** Returns any defect that is evident from the descriptor alone. */
     public Optional<Defect> defect() {
         if (isExtentWithoutDescriptor) {
             return defectOf(
@@ -122,7 +132,8 @@ public final class VmdkDescriptor {
                             .formatted(FieldReader.toDisplayText(sectorSize)),
                     "In the guest, copy the data to a new disk with 512-byte sectors.");
         }
-        // An exported stream is always complete, whatever ID its exporter left in it.
+        // A parentCID normally indicates a snapshot. A streamOptimized export is always
+        // self-contained, even if it still has a parentCID.
         if (parent().isEmpty()
                 && !setting("parentcid").matches("(?i)f*|0*")
                 && !setting("createtype").equals("streamOptimized")) {
@@ -131,7 +142,7 @@ public final class VmdkDescriptor {
                     "Restore its parentFileNameHint, or merge the snapshots in VMware.");
         }
         if (isEmbedded) {
-            return Optional.empty(); // Its only extent is the file itself.
+            return Optional.empty(); // The only extent is the file itself.
         }
         if (!hasUtf8Names) {
             return defectOf(
@@ -145,7 +156,10 @@ public final class VmdkDescriptor {
                         "Clone the disk with vmkfstools -i, and use the clone."));
     }
 
-    /** Returns a defect if QEMU's size of the disk is not the sum of the extents. */
+    /**
+     * Returns a defect if the disk size reported by QEMU differs from the total size of the
+     * extents.
+     */
     public Optional<Defect> sizeDefect(long qemuBytes) {
         return isEmbedded || qemuBytes == totalSectors * SECTOR_BYTES
                 ? Optional.empty()

@@ -6,7 +6,8 @@ import java.util.Set;
 import java.util.function.UnaryOperator;
 
 /**
- * Finds what ties a domain to its server, or would bypass Belay's storage daemon and packet filter.
+ * Checks whether Belay can adopt (take control of) a libvirt domain. A feature is rejected if it
+ * ties the domain to its server, or if it would bypass Belay's control of disk and network I/O.
  */
 final class AdoptionRules {
     private static final int MAX_DISKS = 14;
@@ -25,7 +26,10 @@ final class AdoptionRules {
         this.domain = domain;
     }
 
-    /** Returns each obstacle with its remedy, in full sentences. */
+    /**
+     * Returns one message for each obstacle to adoption. The message also explains how to remove
+     * the obstacle.
+     */
     static List<String> findObstacles(XmlElement domain, UnaryOperator<String> networkLookup) {
         var rules = new AdoptionRules(domain);
         rules.checkMachine();

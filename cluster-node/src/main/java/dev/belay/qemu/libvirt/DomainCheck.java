@@ -12,7 +12,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Checks an adopted VM against this server's files, without calling libvirt or changing anything.
+ * Checks whether an adopted VM (defined by libvirt, controlled by Belay) can run on this server.
+ * The checks only read files and never call libvirt.
  */
 public final class DomainCheck {
     public static final String RUNNING_OUTSIDE_BELAY =
@@ -20,7 +21,10 @@ public final class DomainCheck {
 
     private DomainCheck() {}
 
-    /** Returns why the VM, adopted or not, does not fit this server's hypervisor. */
+    /**
+     * Returns the reasons why this server's hypervisor cannot run the VM. The VM need not be an
+     * adopted VM.
+     */
     public static List<String> problems(VmSpec spec) {
         if (spec.runsOnXen() != XenHost.isDom0()) {
             return List.of(
@@ -56,8 +60,8 @@ public final class DomainCheck {
     }
 
     /**
-     * Says whether the running VM was paused, or its devices were changed. Those would bypass the
-     * mirror and the packet filter.
+     * Returns a warning if libvirt was used to pause the running VM or to change its devices. A
+     * device added that way bypasses Belay's disk mirroring and packet filtering.
      */
     public static Optional<String> externalChangeWarning(AdoptedDomain adopted, String statusXml) {
         if (statusXml.contains("<domstatus state='paused' reason='user'")) {

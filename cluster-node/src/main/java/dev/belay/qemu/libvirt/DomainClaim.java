@@ -10,12 +10,12 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * This server's record that Belay controls a domain. The hook looks for it by UUID, so no edit of
- * the definition lifts it.
- *
- * @param appliedHash the hash of the definition that Belay gave libvirt; empty while the adoption is
- *     incomplete
- * @param storedHash the hash of the file that libvirt made of it
+ * A marker file showing that Belay controls a libvirt domain on this server. The file is named
+ * after the domain's UUID and kept outside its definition, so editing the definition cannot remove
+ * the claim.
+ * @param appliedHash the hash of the definition that Belay passed to libvirt; empty while Belay is
+ * still taking control of the domain
+ * @param storedHash the hash of the file in which libvirt stored that definition
  */
 public record DomainClaim(String uuid, String vm, String domain, String appliedHash, String storedHash) {
     static final Path DIRECTORY = Path.of("/var/lib/libvirt/belay");
@@ -37,7 +37,7 @@ public record DomainClaim(String uuid, String vm, String domain, String appliedH
                 .toList();
     }
 
-    /** Says whether somebody changed the definition, and what to do about it. */
+    /** Returns a warning if the definition was edited outside Belay. */
     public Optional<String> externalEditWarning(String server) {
         var currentXml = Virsh.local().storedXml(domain);
         return storedHash.isEmpty() || currentXml.isEmpty() || Sha256.hex(currentXml).equals(storedHash)

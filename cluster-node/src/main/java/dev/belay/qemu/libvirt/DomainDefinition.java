@@ -23,9 +23,15 @@ import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
-/** A domain's XML, as {@code virsh dumpxml} prints it. Touches no file. */
+/**
+ * The XML definition of a libvirt domain, as {@code virsh dumpxml} prints it. Belay reads it to
+ * adopt the VM, that is, to take control of where and when the VM runs. This class does no I/O.
+ */
 public final class DomainDefinition {
-    /** Several times the usual size. A message between nodes has to hold two. */
+    /**
+     * This limit is several times the size of a typical definition, but still lets two definitions
+     * fit in one cluster message.
+     */
     static final int MAX_BYTES = 32 * 1024;
 
     private final String xml;
@@ -40,7 +46,7 @@ public final class DomainDefinition {
         }
         this.xml = xml;
         this.domain = XmlElement.parse(xml);
-        // Both become file names.
+        // The UUID and the name are used in file names.
         if (!uuid().matches("[0-9a-f-]{36}") || !name().matches("[^/\\p{Cc}]+")) {
             throw new HypervisorException("The VM's definition has no valid name and UUID.", false);
         }
@@ -59,10 +65,10 @@ public final class DomainDefinition {
     }
 
     /**
-     * Describes the VM with the files that libvirt uses for it, as shared disks.
-     *
-     * @param networkLookup returns a libvirt network's XML by its name
-     * @throws HypervisorException with everything that prevents an adoption
+     * Converts the definition to a VM spec. The domain's existing image files become disks of the
+     * kind {@code SHARED}.
+     * @param networkLookup returns the XML of the libvirt network with a given name
+     * @throws HypervisorException if the VM cannot be adopted; the message lists all reasons
      */
     public VmSpec toSpec(VmName vm, UnaryOperator<String> networkLookup) {
         var obstacles = AdoptionRules.findObstacles(domain, networkLookup);
@@ -90,7 +96,8 @@ public final class DomainDefinition {
                         xml.contains("microsoft.com/win/")
                                 ? GuestOs.WINDOWS
                                 : GuestOs.LINUX)
-                // Only this value stands for UEFI with a variable store.
+                // UEFI_SECURE is the only firmware with a variable store, so it is used even
+                // without Secure Boot.
                 .withFirmware(hasUefiVariables(domain) ? Firmware.UEFI_SECURE : Firmware.BIOS)
                 .withHardware(
                         Hardware.LEGACY
@@ -109,8 +116,8 @@ public final class DomainDefinition {
     }
 
     /**
-     * Lists libvirt's files in the order of the VM's disks: the guest's, then UEFI's, then the
-     * TPM's.
+     * Returns the guest's disks, followed by the files for UEFI variables and TPM state, which
+     * Belay also treats as disks.
      */
     public List<DiskSpec> disks() {
         var disks = new ArrayList<DiskSpec>();
@@ -141,7 +148,10 @@ public final class DomainDefinition {
         return disks;
     }
 
-    /** Returns the TPM's profile, unless its state has the format of libtpms 0.9. */
+    /**
+     * Returns the name of the TPM's profile. The profile "null" means the state format of libtpms
+     * 0.9, and counts as no profile.
+     */
     public Optional<String> tpmProfile() {
         return nonBlank(domain.get("devices/tpm/backend/profile", "name"))
                 .filter(name -> !name.equals("null"));
@@ -167,7 +177,8 @@ public final class DomainDefinition {
     }
 
     /**
-     * Returns the XML with other files of the same formats, given by the paths that they replace.
+     * Returns the XML with its disk and NVRAM paths replaced.
+     * @param files maps each old path to a new file of the same format
      */
     public String withFiles(Map<String, Path> files) {
         var copy = XmlElement.parse(xml);

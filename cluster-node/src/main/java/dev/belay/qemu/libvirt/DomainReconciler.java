@@ -19,14 +19,22 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Keeps this server's libvirt in step with the cluster's adopted VMs. For one thread. Blocks. */
+/**
+ * Keeps this server's libvirt domains consistent with the cluster's adopted VMs, which libvirt
+ * launches under Belay's control. Each VM's domain is defined and then tested with a {@link
+ * TrialStart}. A domain is removed when its VM leaves the cluster. This class blocks and is not
+ * thread-safe.
+ */
 public final class DomainReconciler {
     private static final Logger log = LoggerFactory.getLogger(DomainReconciler.class);
     private static final Duration RETRY_INTERVAL = Duration.ofSeconds(15);
     private static final int MAX_BACKOFF_DOUBLINGS = 5;
     private static final Duration RETEST_INTERVAL = Duration.ofHours(1);
 
-    /** What the last trial depended on, and when the next one is due. */
+    /**
+     * An attempt to reconcile a domain. It is repeated at {@code nextDueNanos}, or earlier if its
+     * inputs change.
+     */
     private record Attempt(List<Object> inputs, TimeMark nextDueNanos, int failures) {}
 
     private final Supplier<Map<String, VmSpec>> adoptedVms;
@@ -37,8 +45,10 @@ public final class DomainReconciler {
     private Optional<String> libvirtError = Optional.empty();
 
     /**
+     * Creates the reconciler.
      * @param adoptedVms the adopted VMs, by UUID
-     * @param isRunningLocally whether this node has had libvirt start the VM, other than for a trial
+     * @param isRunningLocally tests whether a VM is running on this server; trial starts do not
+     * count
      */
     public DomainReconciler(
             Supplier<Map<String, VmSpec>> adoptedVms, Predicate<VmName> isRunningLocally, TrialStart.TpmLauncher tpmLauncher) {
@@ -119,7 +129,8 @@ public final class DomainReconciler {
     }
 
     private void prepare(LockedDomain domain, VmSpec spec) throws IOException {
-        // Also on a server that cannot run the VM: it may have an old definition.
+        // Claim the domain even if this server cannot run the VM, because libvirt may have an old
+        // definition of it.
         domain.claim(spec, true);
         var problem = libvirtError.or(() -> DomainCheck.problems(spec).stream().findFirst());
         if (problem.isPresent()) {
@@ -141,7 +152,11 @@ public final class DomainReconciler {
                 : RETRY_INTERVAL;
     }
 
-    /** Each trial runs them, which may disturb the VM on another server. */
+    /**
+     * Returns true if third-party libvirt hooks are installed. Trial starts are then kept rare,
+     * because each trial runs those hooks, which may disturb the VM while it runs on another
+     * server.
+     */
     private static boolean hasThirdPartyHooks() {
         return !new LibvirtHook(Virsh.local()).thirdPartyHooks().isEmpty();
     }

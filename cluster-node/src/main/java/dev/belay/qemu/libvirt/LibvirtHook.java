@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Installs the libvirt hook that refuses starts without a ticket, and the AppArmor rule for Belay's
- * sockets.
+ * Installs Belay's libvirt hook, and an AppArmor rule for Belay's sockets. The hook allows a
+ * Belay-controlled VM to start only if Belay has issued a single-use ticket for that start.
  */
 public record LibvirtHook(Virsh virsh) {
     static final String REFUSAL_MESSAGE = "Belay protects this VM";
@@ -29,7 +29,6 @@ public record LibvirtHook(Virsh virsh) {
         return Files.isExecutable(file()) && Virsh.readOrEmpty(file()).equals(script());
     }
 
-    /** Returns the site's own hooks, which libvirt also runs for a trial start. */
     public List<Path> thirdPartyHooks() {
         var directory = file().resolveSibling("");
         return Stream.concat(
@@ -70,7 +69,7 @@ public record LibvirtHook(Virsh virsh) {
         }
     }
 
-    /** libvirt looks for new hooks only when it starts or reloads. */
+    /** Reloads libvirt, which discovers new hooks only when it starts or reloads. */
     static void reloadLibvirt() {
         for (var daemon : List.of("libvirtd", "virtqemud", "virtxend")) {
             var pid = Virsh.readOrEmpty(Path.of("/run", daemon + ".pid")).strip();

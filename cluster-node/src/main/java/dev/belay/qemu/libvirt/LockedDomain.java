@@ -20,11 +20,15 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Exclusive access to one libvirt domain on this server, until it is closed. Blocks. */
+/**
+ * An exclusive lock on one libvirt domain on this server, with the operations that require it:
+ * adopting the domain (putting it under Belay's control), starting it and returning it to libvirt.
+ * All methods block.
+ */
 public final class LockedDomain implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(LockedDomain.class);
 
-    /** Shared by the whole process, as libvirt is. */
+    /** The locks are static because all threads of this process use the same libvirt daemon. */
     private static final Map<String, ReentrantLock> LOCKS = new ConcurrentHashMap<>();
 
     private final Virsh virsh = Virsh.local();
@@ -57,9 +61,9 @@ public final class LockedDomain implements AutoCloseable {
     }
 
     /**
-     * From here on, libvirt refuses to start the domain without a ticket.
-     *
-     * @param isAdopted whether the cluster already has the VM
+     * Marks the domain as controlled by Belay. From then on, libvirt starts it only at Belay's
+     * request.
+     * @param isAdopted whether the VM is already registered in the cluster
      */
     public void claim(VmSpec spec, boolean isAdopted) throws IOException {
         new LibvirtHook(virsh).install();
@@ -74,12 +78,15 @@ public final class LockedDomain implements AutoCloseable {
         }
     }
 
-    /** Whether this server has recorded a complete adoption. */
+    /** Returns true if this server has recorded a complete adoption. */
     public boolean isAdopted() {
         return DomainClaim.read(uuid).filter(claim -> !claim.appliedHash().isEmpty()).isPresent();
     }
 
-    /** Claims the domain, and defines it unless that is done. Somebody's later edit stays. */
+    /**
+     * Claims the domain and defines it in libvirt. A definition that was already applied is not
+     * applied again, which preserves later manual edits.
+     */
     public void define(VmSpec spec) throws IOException {
         claim(spec, true);
         var adopted = spec.adopted().orElseThrow();
@@ -113,17 +120,17 @@ public final class LockedDomain implements AutoCloseable {
     }
 
     /**
-     * Starts the domain with its CPUs paused. No instance of the VM may be running on this server.
+     * Starts the domain with its CPUs paused. The VM must not already be running on this server.
      */
     public void createPaused(VmSpec spec, StartDefinition definition, StartDirectory directory)
             throws IOException {
         var name = spec.adopted().orElseThrow().domain();
-        // libvirt may not have noticed yet that the last instance was killed.
+        // libvirt may not have noticed yet that the VM's previous process was killed.
         virsh.destroyIfStartedByBelay(name, uuid);
         virsh.createPaused(name, definition.xml(), directory);
     }
 
-    /** Keeps a definition where an administrator can find it, and returns that file. */
+    /** Saves a backup copy of a definition for the administrator, and returns the file. */
     public Path saveDefinition(String label, String xml) throws IOException {
         var file = savedFile(label);
         if (!xml.isEmpty()) {
@@ -136,7 +143,7 @@ public final class LockedDomain implements AutoCloseable {
         return DomainClaim.DIRECTORY.resolve(uuid + "." + label + ".xml");
     }
 
-    /** Returns the definition that was removed when the VM last left Belay. */
+    /** Returns the definition that {@link #abandon} last removed from libvirt. */
     public Optional<DomainDefinition> removedDefinition() {
         return Optional.of(Virsh.readOrEmpty(savedFile("removed")))
                 .filter(xml -> !xml.isEmpty())
@@ -152,10 +159,11 @@ public final class LockedDomain implements AutoCloseable {
         return DomainClaim.DIRECTORY.resolve(uuid + ".names");
     }
 
-    /** Returns the domain to libvirt with this definition. */
+    /** Hands control of the domain back to libvirt, with the given definition. */
     public void releaseToLibvirt(String xml) throws IOException {
         virsh.define(xml);
-        // Saved memory would corrupt disks that have changed since.
+        // Resuming from an old memory image would corrupt the disks, which have changed since the
+        // image was saved.
         virsh.execute("managedsave-remove", uuid);
         DomainClaim.read(uuid).orElseThrow().delete();
         Files.deleteIfExists(savedFile("released"));
@@ -165,8 +173,8 @@ public final class LockedDomain implements AutoCloseable {
     }
 
     /**
-     * Drops the claim. After a complete adoption the definition goes too, because its disks are
-     * stale or in use elsewhere.
+     * Deletes Belay's claim on the domain. If the adoption was complete, the domain is also removed
+     * from libvirt, because its disks are stale or in use elsewhere.
      */
     public void abandon() throws IOException {
         var claim = DomainClaim.read(uuid);
@@ -177,7 +185,8 @@ public final class LockedDomain implements AutoCloseable {
         boolean isReleasedManually =
                 Files.exists(savedFile("released")) && !Sha256.hex(storedXml).equals(claim.get().storedHash());
         if (claim.get().appliedHash().isEmpty()) {
-            // The node may have exited during the trial start.
+            // The adoption includes a trial start. The domain is left over from it if Belay exited
+            // in the meantime.
             virsh.destroyIfStartedByBelay(claim.get().domain(), uuid);
         } else if (storedXml.contains(uuid) && !isReleasedManually) {
             saveDefinition("removed", storedXml);

@@ -9,11 +9,15 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Derives the XML for one start. The guest sees the same machine, but Belay's disks, taps and TPM
- * are behind it.
+ * Builds the libvirt XML for one start of a VM that libvirt launches under Belay's control. The
+ * guest sees the hardware of its original definition, but Belay supplies the disks, tap devices and
+ * TPM behind it.
  */
 public final class StartDefinition {
-    /** Followed by the instance's run directory, this argument identifies its QEMU. */
+    /**
+     * This prefix and the VM's runtime directory form a QEMU argument by which Belay recognizes the
+     * process.
+     */
     public static final String IDENTITY_ARG_PREFIX = "authz-simple,id=belay,identity=";
 
     private final VmSpec spec;
@@ -33,8 +37,8 @@ public final class StartDefinition {
 
     /**
      * Adapts the domain for QEMU.
-     *
-     * @param arguments must create the block node {@code vd<k>} for each disk
+     * @param arguments additional QEMU arguments, which must create one block node per disk: {@code
+     * vd0}, {@code vd1} and so on
      */
     public StartDefinition forQemu(List<String> taps, List<String> arguments) {
         domain.set("xmlns:qemu", "http://libvirt.org/schemas/domain/qemu/1.0");
@@ -46,7 +50,8 @@ public final class StartDefinition {
         for (int k = 0; k < disks.size(); k++) {
             adaptDisk(disks.get(k), k);
         }
-        // Mirroring changes the block graph, which is tested only in QEMU's main thread.
+        // Disable I/O threads. Disk mirroring changes QEMU's block graph, and such changes have
+        // been tested only on the main thread.
         Stream.concat(
                         domain.findAll("devices/controller/driver").stream(),
                         domain.findAll("devices/disk/driver").stream())
@@ -74,7 +79,8 @@ public final class StartDefinition {
                                 "-chardev",
                                 "socket,id=qmp0,path=%s/qemu.qmp,server=on,wait=off"
                                         .formatted(directory.path()),
-                                // QEMU 11.1 deprecates -mon, and older versions lack its successor.
+                                // Use -qmp, because QEMU 11.1 deprecates -mon and older versions
+                                // lack its replacement.
                                 "-qmp",
                                 "chardev:qmp0"),
                         arguments.stream())
@@ -91,7 +97,8 @@ public final class StartDefinition {
                         .add("qemu:frontend");
         addOverride(overrides, "drive", "vd" + index);
         if (disk.get("target", "bus").equals("scsi") && !disk.has("serial")) {
-            // libvirt derives this ID from the alias, and the guest names the disk after it.
+            // Keep the ID that libvirt would derive from the original alias, because the disk's
+            // name in the guest depends on it.
             addOverride(
                     overrides,
                     "device_id",
@@ -108,7 +115,8 @@ public final class StartDefinition {
                 disk.getOrAddChild("driver")
                         .unset("io", "copy_on_read", "detect_zeroes", "discard_no_unref")
                         .remove("metadata_cache");
-        // The placeholder is on tmpfs, which has no direct I/O.
+        // libvirt sees only a placeholder file for the disk. That file is on tmpfs, which does not
+        // support direct I/O.
         driver.set("type", "raw")
                 .set(
                         "cache",
@@ -127,7 +135,8 @@ public final class StartDefinition {
 
     /** Adapts the domain for Xen, with a block device for each disk. */
     public StartDefinition forXen(List<String> vifs, List<Path> devices) {
-        // A reboot would create a new domain, with a NIC that no packet filter guards.
+        // Disable automatic restarts. Xen would create a new domain, whose NIC would bypass Belay's
+        // packet filter.
         Stream.of("on_poweroff", "on_reboot", "on_crash")
                 .forEach(event -> domain.getOrAddChild(event).setText("preserve"));
         var disks = DomainDefinition.diskElements(domain);
@@ -144,7 +153,10 @@ public final class StartDefinition {
         return this;
     }
 
-    /** Logs the first serial port, unless it already has a log. */
+    /**
+     * Writes the output of the first serial port to the file, unless that port already has a log
+     * file.
+     */
     public StartDefinition withSerialLog(Path file) {
         domain.findAll("devices/serial").stream()
                 .limit(1)
@@ -154,7 +166,7 @@ public final class StartDefinition {
         return this;
     }
 
-    /** Marks the start, so that the site's hooks can skip it. */
+    /** Marks the start as a {@link TrialStart} so that third-party hooks can ignore it. */
     StartDefinition asTrial() {
         domain.getOrAddChild("metadata").getOrAddChild("belay:start").set("trial", "yes");
         return this;

@@ -13,8 +13,11 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * The files of one start: a directory that libvirt's QEMU can reach, and a ticket that the hook
- * accepts once. The name is random, because one AppArmor rule covers the directories of all VMs.
+ * The files for one start of a VM through libvirt: a directory for QEMU, and a single-use ticket
+ * file. {@link LibvirtHook} refuses the start without the ticket.
+ *
+ * <p>One AppArmor rule covers the directories of all VMs, so each directory has a random name that
+ * other VMs cannot guess.
  */
 public record StartDirectory(String ticket) {
     private static final Path ROOT = Path.of("/run/belay-libvirt");
@@ -39,7 +42,7 @@ public record StartDirectory(String ticket) {
         return ROOT.resolve(ticket);
     }
 
-    /** The placeholder for a disk of QEMU, or the mount point for a disk of Xen. */
+    /** Returns a disk's placeholder file (QEMU) or mount point (Xen). */
     public Path disk(int index) {
         return path().resolve("disk" + index);
     }
@@ -64,10 +67,14 @@ public record StartDirectory(String ticket) {
         Files.createFile(ticketFile());
     }
 
-    /** Changes the directory's owner last, so that the user cannot swap a file first. */
+    /**
+     * Changes the owner of all files. The directory comes last so that the new owner cannot swap a
+     * file in the meantime.
+     */
     void changeOwner(int uid) throws IOException {
         if (Files.exists(Path.of("/sys/fs/selinux/enforce"))) {
-            // libvirt labels no path in qemu:commandline. If this fails, QEMU reports the denial.
+            // libvirt does not set SELinux labels on paths in qemu:commandline. A chcon failure is
+            // ignored, because QEMU then reports the denied access.
             Tool.run(CHCON_TIMEOUT, List.of("chcon", "-R", "-t", "svirt_image_t", path().toString()));
         }
         try (var files = Files.list(path())) {
@@ -77,12 +84,16 @@ public record StartDirectory(String ticket) {
         }
     }
 
-    /** After this, libvirt cannot complete the start. May be repeated. */
+    /**
+     * Removes the ticket and the directory, after which libvirt cannot complete the start. This
+     * method is idempotent.
+     */
     public void remove() throws IOException {
         Files.deleteIfExists(ticketFile());
         if (Files.exists(path())) {
             Files.setAttribute(path(), "unix:uid", 0);
-            // Not recursive: QEMU could swap a subdirectory for a link meanwhile.
+            // Do not recurse, because QEMU could replace a subdirectory with a symbolic link during
+            // the deletion.
             try (var files = Files.list(path())) {
                 for (var file : files.toList()) {
                     file.toFile().delete();

@@ -11,14 +11,20 @@ import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 
-/** Waits for a start as long as QEMU is allocating the guest's memory. Blocks. */
+/**
+ * Blocks while libvirt starts a VM, extending the timeout as long as QEMU is still allocating guest
+ * memory.
+ */
 final class StartProgress {
     private static final Pattern MEMORY_FIELD = Pattern.compile("(?:VmRSS|HugetlbPages):\\s+(\\d+) kB");
     private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
     private StartProgress() {}
 
-    /** Runs the call, and interrupts it once {@code allocatedMemory} has not grown for the limit. */
+    /**
+     * Runs the call, and interrupts it once {@code allocatedMemory} has not grown for {@code
+     * stallTimeout}.
+     */
     static Tool.Result await(Supplier<Tool.Result> call, LongSupplier allocatedMemory, Duration stallTimeout) {
         var result = new CompletableFuture<Tool.Result>();
         var thread =
@@ -42,7 +48,10 @@ final class StartProgress {
         return result.getNow(new Tool.Result(-1, "virsh was interrupted"));
     }
 
-    /** Returns the memory of the process in this PID file, or 0 while there is none. */
+    /**
+     * Returns the memory use of the process whose PID is in the file, or 0 if there is no such
+     * process.
+     */
     static long allocatedKiB(Path pidFile) {
         try {
             var status =

@@ -11,7 +11,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Empty disks for a trial start, and a node of each block driver that the real VM will need. */
+/**
+ * Provides empty disks for a {@link TrialStart}. It also adds dummy block nodes, to test that
+ * libvirt's QEMU has every block driver that the real VM will need.
+ */
 final class TrialDisks implements Closeable {
     private static final long SIZE_BYTES = 1 << 20;
     private static final int HANDSHAKE_BYTES = 152;
@@ -24,8 +27,11 @@ final class TrialDisks implements Closeable {
     }
 
     /**
-     * Returns QEMU's options. Only an adoption requires the drivers for mirrors: a failed trial
-     * prevents starts, and a VM that is already adopted can run without them.
+     * Returns QEMU's arguments.
+     *
+     * <p>The drivers for disk mirroring are tested only when Belay first adopts (takes control of)
+     * the VM. Afterward, a failed trial would prevent the VM from starting, although it can run
+     * without those drivers.
      */
     List<String> arguments(VmSpec spec, boolean isAdoption) {
         var blockNodes = new ArrayList<String>();
@@ -43,7 +49,7 @@ final class TrialDisks implements Closeable {
         return blockNodes.stream().flatMap(blockNode -> Stream.of("-blockdev", blockNode)).toList();
     }
 
-    /** Answers the NBD handshake without options. No device uses the export, so that is enough. */
+    /** Serves only a minimal NBD handshake, which is enough because no device uses the export. */
     private void serve() {
         var handshake =
                 ByteBuffer.allocate(HANDSHAKE_BYTES)
@@ -55,7 +61,7 @@ final class TrialDisks implements Closeable {
             client.getOutputStream().write(handshake.array());
             client.getInputStream().skipNBytes(MAX_REQUEST_BYTES);
         } catch (IOException _) {
-            // The trial has ended. If it failed, QEMU gives the cause.
+            // The trial has ended. QEMU reports any failure itself.
         }
     }
 

@@ -16,16 +16,16 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Proves that libvirt can start a VM on this server, and that it asks the hook first. The trial has
- * no real disk or network, and its CPUs never run. The result lasts until the server reboots.
- * Blocks.
+ * Verifies that libvirt can start a VM on this server, and that libvirt runs {@link LibvirtHook}
+ * before the start. The trial VM has no real disks or network and stays paused. The result is kept
+ * until the server reboots. All methods block.
  */
 public final class TrialStart {
     static final String FAILURE_PREFIX = "The trial start failed. ";
     private static final Path RESULTS_DIR = Path.of("/run/belay-libvirt");
     private static final Duration RELOAD_TIMEOUT = Duration.ofSeconds(5);
 
-    /** Starts an empty TPM on a socket. */
+    /** Starts a TPM emulator with blank state, listening on a socket. */
     public interface TpmLauncher {
         Closeable listen(VmSpec spec, Path socket) throws IOException;
     }
@@ -33,7 +33,8 @@ public final class TrialStart {
     private TrialStart() {}
 
     /**
-     * Returns the last result for this definition: an empty text if it passed, or else the problem.
+     * Returns the error message of the last trial with this definition, or {@code ""} if that trial
+     * passed. The Optional is empty if no result is recorded for this definition.
      */
     public static Optional<String> lastResult(AdoptedDomain adopted) {
         var hash = Sha256.hex(adopted.definition());
@@ -42,7 +43,10 @@ public final class TrialStart {
                 .map(text -> text.substring(hash.length()));
     }
 
-    /** Returns why the last trial failed, whatever its definition was. */
+    /**
+     * Returns the error message of the domain's last trial, even if the definition has changed
+     * since then.
+     */
     public static Optional<String> lastFailure(String uuid) {
         return Optional.of(Virsh.readOrEmpty(resultFile(uuid)).replaceFirst("^[0-9a-f]{64}", ""))
                 .filter(text -> !text.isEmpty());
@@ -61,8 +65,8 @@ public final class TrialStart {
     }
 
     /**
-     * Fails with the problem. The domain must be claimed and defined, and no instance may be
-     * running here.
+     * Runs the trial and throws if it fails. The domain must have a {@link DomainClaim} and be
+     * defined in libvirt. The VM must not be running on this server.
      */
     public static void run(LockedDomain domain, VmSpec spec, TpmLauncher tpmLauncher) throws IOException {
         if (startAndCheckHook(domain, spec, tpmLauncher)) {
@@ -87,7 +91,10 @@ public final class TrialStart {
                 : "";
     }
 
-    /** Returns whether the hook ran. */
+    /**
+     * Starts the domain once and returns true if libvirt ran the hook. The hook deletes the ticket
+     * file that authorizes the start.
+     */
     private static boolean startAndCheckHook(LockedDomain domain, VmSpec spec, TpmLauncher tpmLauncher) throws IOException {
         var adopted = spec.adopted().orElseThrow();
         var directory = StartDirectory.random();
@@ -98,8 +105,8 @@ public final class TrialStart {
                         .toList();
         try {
             if (spec.runsOnXen()) {
-                // Xen would allocate all memory, and read the kernel from the disk. So this start
-                // has no ticket.
+                // A real Xen start would allocate all guest memory and read the kernel from the
+                // disk. So create no ticket, and test only that the hook refuses the start.
                 domain.createPaused(spec, definition.without("devices"), directory);
                 return false;
             }
@@ -110,7 +117,7 @@ public final class TrialStart {
                             spec.hardware().hasTpm()
                                     ? tpmLauncher.listen(spec, directory.tpmSocket())
                                     : () -> {}) {
-                // Huge pages that the trial took could be missing for a real start.
+                // The trial must not take huge pages that a real start may need.
                 domain.createPaused(
                         spec,
                         definition
@@ -126,7 +133,7 @@ public final class TrialStart {
             }
             throw new HypervisorException(FAILURE_PREFIX + error + remedy(error), true);
         } finally {
-            // A canceled adoption must not leave the trial running.
+            // Clear the interrupt flag so that the cleanup also runs after a cancellation.
             boolean interrupted = Thread.interrupted();
             directory.remove();
             Taps.delete(taps);

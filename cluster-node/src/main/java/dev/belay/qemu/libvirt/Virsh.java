@@ -16,11 +16,17 @@ import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** This server's libvirt, for one driver. Blocks, but never without a limit. */
+/**
+ * Runs {@code virsh} commands against this server's libvirt, using either the QEMU or the Xen
+ * driver. Every command blocks and has a timeout.
+ */
 public record Virsh(AdoptedDomain.Driver driver) {
     private static final int MIN_LIBVIRT_VERSION = 9;
 
-    /** Older ones cannot migrate while the TPM's disk is exported. */
+    /**
+     * Belay keeps the TPM state on a small disk that QEMU exports. Older QEMU versions cannot
+     * migrate while that export exists.
+     */
     private static final int MIN_QEMU_VERSION_FOR_TPM = 10;
 
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(30);
@@ -36,12 +42,11 @@ public record Virsh(AdoptedDomain.Driver driver) {
         return Files.isExecutable(QemuSettings.findProgram("", "virsh"));
     }
 
-    /** The driver's name in libvirt's paths. */
     String driverDirectory() {
         return driver == AdoptedDomain.Driver.XEN ? "libxl" : "qemu";
     }
 
-    /** Returns libvirt's version, and fails if it is unusable. */
+    /** Returns libvirt's version, or throws if libvirt or its QEMU is too old. */
     public String checkVersion(boolean needsTpm) {
         return checkVersion(query("version", "--daemon"), needsTpm);
     }
@@ -78,7 +83,7 @@ public record Virsh(AdoptedDomain.Driver driver) {
         }
     }
 
-    /** Returns the names of the domains that have a state such as {@code --with-snapshot}. */
+    /** Returns the names of the domains that match a filter such as {@code --with-snapshot}. */
     public List<String> domains(String... filter) {
         return query(
                         Stream.concat(Stream.of("list", "--all", "--name"), Stream.of(filter))
@@ -123,14 +128,13 @@ public record Virsh(AdoptedDomain.Driver driver) {
                 .orElse(0);
     }
 
-    /** Ends the domain if Belay started it. */
     public void destroyIfStartedByBelay(String domain, String uuid) {
         try {
             if (isStartedByBelay(domain)) {
                 execute("destroy", uuid);
             }
         } catch (HypervisorException e) {
-            // It may have ended by itself meanwhile.
+            // The domain may have exited in the meantime.
             if (isStartedByBelay(domain)) {
                 throw e;
             }
@@ -142,22 +146,21 @@ public record Virsh(AdoptedDomain.Driver driver) {
     }
 
     /**
-     * Reads libvirt's record of a running domain, which works while libvirt hangs. Empty if it is
-     * shut off.
+     * Reads libvirt's status file, which works even while libvirt hangs. Returns an empty string if
+     * the domain is shut off.
      */
     public String statusXml(String domain) {
         return readOrEmpty(Path.of("/run/libvirt", driverDirectory(), domain + ".xml"));
     }
 
     /**
-     * Reads the stored definition, which unlike {@code dumpxml} stays the same when libvirt is
-     * upgraded.
+     * Reads the domain's definition file. Unlike the output of {@code dumpxml}, this file does not
+     * change when libvirt is upgraded.
      */
     String storedXml(String domain) {
         return readOrEmpty(Path.of("/etc/libvirt", driverDirectory(), domain + ".xml"));
     }
 
-    /** Returns an empty text if the file is missing. */
     static String readOrEmpty(Path file) {
         try {
             return Files.readString(file);

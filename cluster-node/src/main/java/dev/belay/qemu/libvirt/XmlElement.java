@@ -63,7 +63,10 @@ record XmlElement(Element element) {
         return !findAll(path).isEmpty();
     }
 
-    /** Like all getters here, returns an empty text for what is missing. */
+    /**
+     * Returns the attribute's value. All getters of this class return an empty string for a missing
+     * value.
+     */
     String get(String attribute) {
         return element.getAttribute(attribute);
     }
@@ -99,7 +102,6 @@ record XmlElement(Element element) {
                 (Element) element.appendChild(element.getOwnerDocument().createElement(name)));
     }
 
-    /** Returns the child of this name, and adds it if necessary. */
     XmlElement getOrAddChild(String name) {
         return findAll(name).stream().findFirst().orElseGet(() -> add(name));
     }

@@ -1,4 +1,7 @@
-/** Reads libvirt's domain definitions, and has libvirt launch adopted VMs. */
+/**
+ * Support for adopted VMs: libvirt defines and launches them, while Belay decides where and when
+ * they run.
+ */
 @NullMarked
 package dev.belay.qemu.libvirt;
 

@@ -4,7 +4,7 @@ import java.io.IOException;
 
 /** An ARP request that has been sent. */
 public interface ArpProbe extends AutoCloseable {
-    /** Whether a reply has arrived by now. Does not wait. */
+    /** Returns whether a reply has arrived, without waiting. */
     boolean hasReply() throws IOException;
 
     @Override

@@ -9,10 +9,12 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * The part of a firewall that sees what VMs and their clients send each other through a bridge.
+ * Analyzes a firewall's forward chains, which filter the bridged traffic between VMs and their
+ * clients.
  *
- * <p>It judges only what is certain: a rule that lets something else than answers through may mean
- * VMs, unless it names other cards.
+ * <p>A table is reported only if it certainly blocks that traffic. An accept rule is assumed to
+ * cover VMs unless it matches on connection state or ICMP, or is limited to interfaces other than
+ * the VMs' bridges.
  */
 public final class ForwardRules {
     private static final Pattern TABLE = Pattern.compile("^table (ip|inet) (\\S+) \\{");
@@ -31,10 +33,9 @@ public final class ForwardRules {
     }
 
     /**
-     * The tables that let nothing pass between a VM and its clients.
-     *
-     * @param ruleset as {@code nft list ruleset} prints them
-     * @param bridges those that lead to clients
+     * Returns the tables that block traffic between a VM and its clients.
+     * @param ruleset the output of {@code nft list ruleset}
+     * @param bridges the bridges that connect VMs to clients
      */
     public static List<String> findBlockingTables(String ruleset, Set<String> bridges) {
         var blockingTables = new ArrayList<String>();
@@ -104,9 +105,7 @@ public final class ForwardRules {
         return interfaceNames.isEmpty() || interfaceNames.stream().anyMatch(this::matchesBridge);
     }
 
-    /**
-     * @param interfacePattern as a rule has it, so it may end with a star that stands for anything
-     */
+    /** Returns whether a rule's interface name, which may end in a wildcard, matches a bridge. */
     private boolean matchesBridge(String interfacePattern) {
         return interfacePattern.endsWith("*")
                 ? bridges.stream().anyMatch(bridge -> bridge.startsWith(interfacePattern.substring(0, interfacePattern.length() - 1)))

@@ -12,9 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A running guest's way to its clients, as far as it is on this server: each of its cards has to be
- * in its bridge, with the bridge's MTU, and no firewall may drop what it sends. Whoever restarts
- * the server's network, or makes a bridge anew, takes them out; they are put back.
+ * Keeps a running guest on this server connected to the client network. Each NIC must be attached
+ * to its bridge and use the bridge's MTU, and no firewall may drop its traffic. Restarting the
+ * server's network or recreating a bridge detaches the NICs, so this class reattaches them.
  */
 public final class GuestNics {
     private static final Logger log = LoggerFactory.getLogger(GuestNics.class);
@@ -27,10 +27,9 @@ public final class GuestNics {
     }
 
     /**
-     * Blocks shortly.
-     *
-     * @param taps in the order of the cards
-     * @return what keeps the guest from its clients, for people
+     * Reattaches detached NICs and checks the firewall. This method blocks briefly.
+     * @param taps the taps, in NIC order
+     * @return a user-facing description of any remaining problem
      */
     public static Optional<String> repair(List<String> taps, List<NicSpec> nics) {
         for (var i = 0; i < nics.size(); i++) {

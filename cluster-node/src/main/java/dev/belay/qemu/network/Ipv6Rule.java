@@ -4,22 +4,33 @@ import dev.belay.model.Ipv6;
 import dev.belay.model.NicSpec;
 import java.util.List;
 
-/** What the packet filter does with a guest's IPv6 at level system (safety.md 23). */
+/**
+ * Specifies how the packet filter treats the IPv6 output of a guest at protection level {@code
+ * system}. At that level, QEMU's COLO runs the guest in lockstep on a primary and a secondary
+ * server, but compares only their IPv4 output. Other output is safe to send only after the next
+ * checkpoint has copied the primary's state to the secondary (safety.md 23).
+ */
 public enum Ipv6Rule {
     DROP,
-    /** The guest has no secondary, so nothing needs to wait. */
+    /** Passes all IPv6. The guest has no secondary, so no output needs to wait for a checkpoint. */
     PASS,
-    /** Only neighbor discovery passes, like ARP, and frames that the node has released. */
+    /**
+     * Passes only neighbor discovery and released frames. Belay holds back a copy of each IPv6
+     * frame and releases it after the next checkpoint.
+     */
     HOLD;
 
-    /** No real source address has the multicast bit, so it marks the node's frames. */
+    /**
+     * Belay marks a released frame by setting the multicast bit of its source address. That bit is
+     * never set in a real source address.
+     */
     private static final String MATCH_RELEASED_FRAME = "@ll,48,8 & 1 == 1";
 
     public static Ipv6Rule forStandaloneGuest(NicSpec nic) {
         return nic.ipv6() == Ipv6.HELD ? PASS : DROP;
     }
 
-    /** Returns the nft rules that come before the one that drops all but IPv4 and ARP. */
+    /** Returns the nft rules to place before the rule that drops everything except IPv4 and ARP. */
     List<String> rules() {
         return this == DROP
                 ? List.of()

@@ -18,24 +18,25 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * Drops all that this server's own programs get from the other nodes and send to them, in the
- * kernel. The nodes' addresses stand in sets whose elements time out by themselves, so the cut ends
- * even if nobody lives who could end it. What guests say goes through bridges, and other machines,
- * an operator's for one, reach the server as ever.
+ * Isolates this server for a failover drill (a rehearsed failure). The kernel drops all traffic
+ * between the server's processes and the other nodes. The nodes' addresses are kept in nftables
+ * sets whose elements expire, so the isolation ends even if this process dies. Bridged guest
+ * traffic is unaffected, and machines outside the cluster can still reach the server.
  */
 public final class KernelIsolation implements NetworkIsolation {
     private static final Duration NFT_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration DRY_RUN_DURATION = Duration.ofSeconds(1);
     private static final String TABLE = "belay_drill";
 
-    /** Added first, as what is not there cannot be deleted. */
+    /** Adds the table first, because deleting a missing table fails. */
     private static final String DELETE_TABLE_COMMANDS =
             "add table inet %1$s\ndelete table inet %1$s\n".formatted(TABLE);
 
     private final Supplier<List<String>> peerHosts;
 
     /**
-     * @param peerHosts names or addresses of all other nodes, as they are now
+     * Creates an instance without isolating the server yet.
+     * @param peerHosts supplies the current host names or addresses of all other nodes
      */
     public KernelIsolation(Supplier<List<String>> peerHosts) {
         this.peerHosts = peerHosts;
@@ -46,7 +47,7 @@ public final class KernelIsolation implements NetworkIsolation {
         return CompletableFuture.supplyAsync(
                 () -> {
                     try {
-                        // -c: the kernel tries it and takes it back.
+                        // With -c, the kernel validates the commands and rolls them back.
                         var result = runNft(rules(resolvePeers(), DRY_RUN_DURATION), "-c");
                         return result.isSuccess()
                                 ? Optional.empty()
@@ -104,7 +105,7 @@ public final class KernelIsolation implements NetworkIsolation {
         return addresses;
     }
 
-    /** One transaction: there is no moment in which only one direction is cut. */
+    /** Returns the rules as a single transaction, so that both directions are blocked at once. */
     static String rules(List<InetAddress> peerAddresses, Duration duration) {
         return DELETE_TABLE_COMMANDS
                 + """

@@ -1,16 +1,16 @@
 package dev.belay.qemu.network;
 
 /**
- * A network device of this server.
- *
- * @param masterIndex index of the bridge or bond that it is in; 0: none
- * @param parentIndex index of the device on which it stands, as a VLAN does; 0: none
- * @param address its MAC, as {@code 02:00:00:00:00:01}; empty: it has none
- * @param hasCarrier it is switched on, and the cable leads somewhere
- * @param kind in the kernel's words: {@code bridge}, {@code tun}, {@code veth}; empty for a card
- * @param alias what somebody wrote on it
- * @param spanningTree of a bridge: it speaks the spanning tree protocol
- * @param vlanAware of a bridge: it filters VLANs by port
+ * A network device on this server.
+ * @param masterIndex the index of the bridge or bond that contains the device, or 0
+ * @param parentIndex the index of the underlying device, such as the parent of a VLAN, or 0
+ * @param address the MAC address, such as {@code 02:00:00:00:00:01}, or empty if there is none
+ * @param hasCarrier whether the device is up and connected
+ * @param kind the kernel's device type, such as {@code bridge}, {@code tun} or {@code veth}; empty
+ * for a physical NIC
+ * @param alias the free-form description of the device
+ * @param spanningTree whether the device is a bridge that runs the spanning tree protocol
+ * @param vlanAware whether the device is a bridge that filters VLANs by port
  */
 public record Link(
         int index,

@@ -8,9 +8,11 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
 /**
- * Makes, moves and removes network devices, in the kernel's own words: guests wait for it, and on a
- * busy server to start {@code ip} takes longer than all of this. Each change is made when its
- * method returns. In the network namespace of the thread that opened it; not thread-safe.
+ * Creates, attaches and deletes network devices. It uses netlink instead of the {@code ip} command,
+ * because guests wait for these changes and starting a process is slow on a busy server.
+ *
+ * <p>Each change is complete when its method returns, and applies to the network namespace of the
+ * thread that called {@link #open}. This class is not thread-safe.
  */
 public final class LinkEditor implements AutoCloseable {
     private static final int MAX_MESSAGE_BYTES = 1024;
@@ -54,22 +56,19 @@ public final class LinkEditor implements AutoCloseable {
         this.netlink = netlink;
     }
 
-    /**
-     * @param timeout how long the kernel may take for each change
-     */
+    /** Opens an editor that waits up to the given timeout for each change. */
     public static LinkEditor open(Duration timeout) throws IOException {
         return new LinkEditor(Netlink.open(Netlink.Subsystem.ROUTE, timeout));
     }
 
-    /** How many changes were made. */
     public int changeCount() {
         return changeCount;
     }
 
     /**
-     * Down, and without addresses. It hands on all multicast: nobody tells it who listens.
-     *
-     * @param mac six bytes
+     * Creates a bridge that is down and has no IP addresses. The bridge floods all multicast,
+     * because it has no information about group members.
+     * @param mac the six-byte MAC address
      */
     public void createBridge(String name, byte[] mac, int mtu) throws IOException {
         var message = linkMessage(RTM_NEWLINK, CREATE_EXCLUSIVE, 0, name, false);
@@ -86,11 +85,10 @@ public final class LinkEditor implements AutoCloseable {
     }
 
     /**
-     * Down. No device below is named, so that the kernel itself tells senders to use smaller
-     * packets where they do not fit, or cuts them.
-     *
-     * @param id 24 bits; the same at both ends
-     * @param port UDP
+     * Creates a VXLAN tunnel that is down. No underlying device is specified, so the kernel handles
+     * oversized packets by notifying the sender or fragmenting them.
+     * @param id the 24-bit VXLAN ID, which must match at both ends
+     * @param port the UDP port
      */
     public void createTunnel(
             String name,
@@ -126,22 +124,22 @@ public final class LinkEditor implements AutoCloseable {
         put(message, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);
         endAttribute(message, family);
         endAttribute(message, families);
-        // A kernel without IPv6 refuses it, and gives none anyway.
+        // Errors are ignored: a kernel without IPv6 rejects the request, but assigns no address
+        // either.
         sendRequest(message);
     }
 
-    /**
-     * Puts it into the bridge, out of the one in which it is, and switches it on.
-     *
-     * @param bridgeIndex its index
-     */
+    /** Moves the device into the bridge and brings the device up. */
     public void attach(String name, int bridgeIndex) throws IOException {
         var message = linkMessage(RTM_SETLINK, 0, 0, name, true);
         put(message, IFLA_MASTER, bridgeIndex);
         apply(message, "attach " + name + " to a bridge");
     }
 
-    /** All multicast goes there: who listens beyond has told another bridge. */
+    /**
+     * Makes the bridge forward all multicast to the given port. This is needed when the guests
+     * behind the port joined their multicast groups on a different bridge.
+     */
     public void forwardAllMulticast(String name) throws IOException {
         var message = linkMessage(RTM_NEWLINK, 0, 0, name, false);
         int info = beginNested(message, IFLA_LINKINFO);
@@ -157,7 +155,10 @@ public final class LinkEditor implements AutoCloseable {
         apply(linkMessage(RTM_SETLINK, 0, 0, name, true), "bring up " + name);
     }
 
-    /** What later processes, and people, read there. */
+    /**
+     * Sets the device's alias, a free-form description that the kernel keeps even if this process
+     * restarts.
+     */
     public void setAlias(String name, String alias) throws IOException {
         var message = linkMessage(RTM_SETLINK, 0, 0, name, false);
         put(message, IFLA_IFALIAS, alias);

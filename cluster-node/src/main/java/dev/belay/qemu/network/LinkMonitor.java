@@ -10,12 +10,15 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Tells what network devices there are, and again as soon as one changes. */
+/** Reports the list of network devices to a listener, initially and whenever a device changes. */
 public final class LinkMonitor implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(LinkMonitor.class);
     private static final int RTNLGRP_LINK = 1;
 
-    /** When it was quiet for so long, all is asked anew: news may be lost under load. */
+    /**
+     * The list is reloaded after this long without messages, because notifications can be lost
+     * under load.
+     */
     private static final Duration IDLE_TIMEOUT = Duration.ofSeconds(5);
 
     private static final long RETRY_DELAY_MILLIS = 100;
@@ -24,8 +27,9 @@ public final class LinkMonitor implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * @param threadFactory makes the one that listens, and calls {@code listener}; the devices are those of
-     *     its network namespace
+     * Starts monitoring.
+     * @param threadFactory creates the thread that calls the listener; that thread's network
+     * namespace is monitored
      */
     public LinkMonitor(ThreadFactory threadFactory, Consumer<List<Link>> listener) {
         this.listener = listener;
@@ -48,7 +52,7 @@ public final class LinkMonitor implements AutoCloseable {
         }
     }
 
-    /** Until it was quiet for long, or something went wrong. */
+    /** Processes notifications until the idle timeout expires or an error occurs. */
     private void processNotifications(Netlink netlink) throws IOException {
         var table = new LinkTable();
         var dumpComplete = false;
@@ -62,7 +66,7 @@ public final class LinkMonitor implements AutoCloseable {
         }
     }
 
-    /** Its thread ends within seconds. */
+    /** Stops monitoring. The thread exits within seconds. */
     @Override
     public void close() {
         closed = true;

@@ -13,8 +13,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The kernel's list of network devices, in its own words (rtnetlink): a carrier that is lost is
- * told at once, and nobody has to start {@code ip} to look. Not thread-safe.
+ * Tracks the kernel's network devices by parsing rtnetlink messages. Unlike polling with the {@code
+ * ip} command, this detects a lost carrier immediately. This class is not thread-safe.
  */
 public final class LinkTable {
     private static final int NLM_F_DUMP = 0x300;
@@ -23,7 +23,7 @@ public final class LinkTable {
     private static final short RTM_DELLINK = 17;
     private static final short RTM_GETLINK = 18;
 
-    /** Family, type, index, flags and a mask. */
+    /** The header holds the family, type, index, flags and change mask. */
     private static final int LINK_HEADER_BYTES = 16;
 
     private static final int IFF_LOWER_UP = 0x10000;
@@ -35,7 +35,10 @@ public final class LinkTable {
     private static final int IFLA_LINKINFO = 18;
     private static final int IFLA_IFALIAS = 20;
 
-    /** What is below is in another network namespace, so its index means nothing here. */
+    /**
+     * This attribute is present if the parent device is in another network namespace. The parent's
+     * index is then not valid locally.
+     */
     private static final int IFLA_LINK_NETNSID = 37;
 
     private static final int IFLA_INFO_KIND = 1;
@@ -47,9 +50,8 @@ public final class LinkTable {
     private final Map<Integer, Link> links = new HashMap<>();
 
     /**
-     * The devices as they are now, in the calling thread's network namespace.
-     *
-     * @param timeout how long the kernel may take for each answer
+     * Returns the devices in the calling thread's network namespace.
+     * @param timeout how long to wait for each reply from the kernel
      */
     public static List<Link> read(Duration timeout) throws IOException {
         try (var netlink = Netlink.open(Netlink.Subsystem.ROUTE, timeout)) {
@@ -62,7 +64,6 @@ public final class LinkTable {
         }
     }
 
-    /** Asks for all devices. */
     static ByteBuffer dumpRequest() {
         return ByteBuffer.allocate(Netlink.HEADER_BYTES + LINK_HEADER_BYTES)
                 .order(ByteOrder.nativeOrder())
@@ -79,7 +80,7 @@ public final class LinkTable {
         return links.values().stream().sorted(Comparator.comparingInt(Link::index)).toList();
     }
 
-    /** Takes in what the kernel says; returns whether that was the end of a list. */
+    /** Updates the table from the kernel's messages, and returns whether they completed a dump. */
     boolean applyMessages(ByteBuffer messages) throws IOException {
         boolean done = false;
         while (messages.remaining() >= Netlink.HEADER_BYTES) {
@@ -98,7 +99,10 @@ public final class LinkTable {
         return done;
     }
 
-    /** Other families tell of a device as a port of a bridge, say; that is no list of its own. */
+    /**
+     * Applies one message. Messages for a specific address family are ignored, because they
+     * describe only one role of a device, such as being a bridge port.
+     */
     private void applyLinkMessage(short type, ByteBuffer message) {
         if (message.get(0) != 0) {
             return;
@@ -165,7 +169,7 @@ public final class LinkTable {
         return HexFormat.ofDelimiter(":").formatHex(bytes);
     }
 
-    /** Of one, two or four bytes; 0 where it is not told. */
+    /** Returns an integer attribute of one, two or four bytes, or 0 if it is absent. */
     private static int intAttribute(Map<Integer, ByteBuffer> attributes, int type) {
         var value = attributes.get(type);
         if (value == null) {
@@ -179,7 +183,7 @@ public final class LinkTable {
         };
     }
 
-    /** Ends with a zero. */
+    /** Returns a NUL-terminated string attribute, or an empty string if it is absent. */
     private static String stringAttribute(Map<Integer, ByteBuffer> attributes, int type) {
         var value = attributes.get(type);
         return value == null || value.limit() == 0

@@ -6,14 +6,14 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 
 /**
- * A socket to a part of the kernel, for what happens too often, or is waited for too eagerly, to
- * start {@code nft} or {@code ip} for it.
+ * A netlink socket to a kernel subsystem. It is used where starting an {@code nft} or {@code ip}
+ * process would be too slow.
  */
 final class Netlink implements AutoCloseable {
     private static final int AF_NETLINK = 16;
     private static final int MAX_REPLY_BYTES = 64 * 1024;
 
-    /** Of a message: its length, type, flags, number and sender. */
+    /** A message header holds the length, type, flags, sequence number and sender. */
     static final int HEADER_BYTES = 16;
 
     static final int NLM_F_REQUEST = 0x1;
@@ -38,9 +38,6 @@ final class Netlink implements AutoCloseable {
         this.socket = socket;
     }
 
-    /**
-     * @param receiveTimeout how long an answer is waited for
-     */
     static Netlink open(Subsystem subsystem, Duration receiveTimeout) throws IOException {
         var socket = KernelSocket.open(AF_NETLINK, subsystem.protocol);
         socket.setReceiveTimeout(receiveTimeout);
@@ -52,22 +49,25 @@ final class Netlink implements AutoCloseable {
     }
 
     /**
-     * Also hears what the subsystem tells everybody of that group; to be followed by a question, as
-     * only that gives the socket an address.
+     * Subscribes to a multicast group. The caller must then send a request, because only sending
+     * gives the socket an address.
      */
     void joinGroup(int group) throws IOException {
         socket.joinNetlinkGroup(group);
     }
 
-    /** Waits for an answer, which may hold several messages. */
+    /** Waits for a reply, which may contain several messages. */
     ByteBuffer receive() throws IOException {
         return socket.receive(MAX_REPLY_BYTES);
     }
 
-    /** The first error of the messages with these numbers, or 0 when the last of them is done. */
+    /**
+     * Waits for the kernel's replies to the messages in the given sequence range. Returns the first
+     * error code, or 0 once the last message is acknowledged.
+     */
     int awaitAck(int firstSequence, int lastSequence) throws IOException {
         while (true) {
-            // It may hold several messages.
+            // A reply may contain several messages.
             var reply = socket.receive(MAX_REPLY_BYTES);
             while (reply.remaining() >= HEADER_BYTES + Integer.BYTES) {
                 var start = reply.position();
@@ -77,7 +77,7 @@ final class Netlink implements AutoCloseable {
                 if (length < HEADER_BYTES) {
                     throw new IOException("invalid netlink message length: " + length + " bytes");
                 }
-                // What is older answers a change that was given up.
+                // Replies with lower sequence numbers belong to abandoned requests.
                 if (type == NLMSG_ERROR && sequence - firstSequence >= 0 && sequence - lastSequence <= 0) {
                     var error = -reply.getInt(start + HEADER_BYTES);
                     if (error != 0 || sequence == lastSequence) {

@@ -10,12 +10,13 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The set of a gate whose taps may send: elements that time out by themselves, changed in the
- * kernel's own words (netlink). Each change is one transaction; the set itself is made elsewhere,
- * and so are the taps' chains, which go the same way.
+ * Updates the nftables set of open taps. The {@link PacketFilter} lets a tap transmit only while it
+ * is in this set, whose elements expire automatically. The filter creates the set and the taps'
+ * chains; this class uses netlink to change elements and delete chains.
  *
- * <p>A change is BATCH_BEGIN, messages, BATCH_END. The kernel answers each message that fails, and
- * after all of them the one that asked for an answer, which here is the last.
+ * <p>Each change is one transaction: BATCH_BEGIN, the messages, and BATCH_END. The kernel replies
+ * only to failed messages and to the last message, which requests an acknowledgment. Methods return
+ * an error message, or empty on success.
  */
 final class OpenTapSet {
     private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(5);
@@ -56,15 +57,15 @@ final class OpenTapSet {
     }
 
     /**
-     * Lets each tap's element, there or not, end so many milliseconds from now: a plain addition
-     * does not renew on kernels before 6.12, and a plain deletion fails when the element has timed
-     * out. Empty when the kernel has done it, else what it says.
+     * Sets the timeout of each tap's element, whether or not the element exists. Before Linux 6.12,
+     * adding an existing element does not renew it, so the element must be deleted and added again.
+     * Deleting an expired element fails, so the transaction begins with an extra add.
      */
     Optional<String> renew(Map<String, Long> timeoutsMillis) {
         return update(timeoutsMillis, true);
     }
 
-    /** Takes the taps out, also those that are not in. */
+    /** Removes the taps from the set. Absent taps are not an error. */
     Optional<String> remove(Iterable<String> taps) {
         var timeoutsMillis = new java.util.HashMap<String, Long>();
         taps.forEach(tap -> timeoutsMillis.put(tap, 1000L));
@@ -88,7 +89,7 @@ final class OpenTapSet {
         return commit(batch, firstSequence);
     }
 
-    /** The tap's chain in the set's table, with its rules. */
+    /** Deletes the tap's chain and its rules from the table. */
     synchronized Optional<String> deleteChain(String tap) {
         var batch =
                 ByteBuffer.allocate(3 * HEADER_BYTES + 64 + table.length() + tap.length())
@@ -108,7 +109,9 @@ final class OpenTapSet {
         return commit(batch, firstSequence);
     }
 
-    /** The last message is the one that asks for an answer. */
+    /**
+     * Sends the batch and waits for the result. The last message must request an acknowledgment.
+     */
     private Optional<String> commit(ByteBuffer batch, int firstSequence) {
         var lastSequence = sequenceNumber;
         putBatchMarker(batch, BATCH_END);
@@ -161,7 +164,10 @@ final class OpenTapSet {
         putHeader(batch, type, Netlink.NLM_F_REQUEST, (byte) 0, NFTABLES);
     }
 
-    /** Starts a message, which may have no more than that; answers where. */
+    /**
+     * Writes a message header and returns its offset. A caller that appends attributes must update
+     * the length field.
+     */
     private int putHeader(ByteBuffer batch, short type, int flags, byte family, int resource) {
         var start = batch.position();
         batch.putInt(HEADER_BYTES).putShort(type).putShort((short) flags).putInt(++sequenceNumber).putInt(0);

@@ -25,12 +25,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The kernel's own lock on what guests send (safety.md 10). An ingress chain on each tap drops
- * everything unless the tap is in the set {@code open}, whose elements time out by themselves. So a
- * QEMU that was stopped beyond its lease and resumes is mute, whatever its leash does.
+ * Drops a guest's outgoing packets in the kernel unless its server holds a valid lease, the
+ * short-lived permission to run VMs (safety.md 10). An ingress chain on each tap device drops
+ * everything unless the tap is in the nftables set {@code open}, whose elements expire
+ * automatically. If QEMU resumes after the lease has expired, it therefore cannot transmit, even
+ * before its watchdog reacts.
  *
- * <p>The family is {@code netdev}, which every kernel with nftables has; packets are dropped before
- * the bridge sees them.
+ * <p>In lockstep, QEMU's COLO runs the guest on two servers and compares their output, but lets
+ * through any traffic that it cannot compare. The tap is therefore put in <em>compared-only</em>
+ * mode, which passes only compared traffic and address announcements such as ARP (safety.md 23).
+ *
+ * <p>The rules use the {@code netdev} family, so packets are dropped before they reach the bridge.
+ * That family is available wherever nftables is.
  */
 public final class PacketFilter {
     private static final Logger log = LoggerFactory.getLogger(PacketFilter.class);
@@ -42,29 +48,25 @@ public final class PacketFilter {
 
     private static final int MAX_ATTEMPTS = 3;
 
-    /** QEMU announces with it where a guest went. */
+    /** QEMU uses RARP to announce a guest's new location. */
     private static final String ETHERTYPE_RARP = "0x8035";
 
-    /** Instead of a deadline: closed, and no grant opens it. */
+    /** A special deadline that marks a tap as closed regardless of lease grants. */
     private static final long MUTED = -1;
 
     private static final long CLOSED = 0;
 
-    /** Not virtual: a grant must not wait for a carrier, as in Leash. */
+    /** Uses platform threads, because a lease grant must not wait for a free carrier thread. */
     private static final Executor RENEWAL_EXECUTOR =
             Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("gate").factory());
 
     private final String table;
     private final OpenTapSet openSet;
 
-    /** Every tap under guard, with the deadline until which it may be open. */
+    /** Maps each filtered tap to the deadline until which it may be open. */
     private final Map<String, Long> deadlines = new ConcurrentHashMap<>();
 
-    /**
-     * Whether only what COLO compares gets out, and what tells switches and neighbours where the
-     * guest is: the rest it does not hold back (safety.md 23). Nothing for a tap: as an earlier
-     * process of the node had it.
-     */
+    /** A reattached tap has no entry. It stays in the mode set by the previous node process. */
     private final Map<String, Boolean> comparedOnlyByTap = new ConcurrentHashMap<>();
 
     private final Map<String, Ipv6Rule> ipv6Rules = new ConcurrentHashMap<>();
@@ -82,14 +84,16 @@ public final class PacketFilter {
         this.kernelDelay = new FilterDelayEstimator(margin.toNanos());
     }
 
-    /** Why there can be no gate on this server; {@link #SETUP_HINT} helps. */
+    /**
+     * Returns the reason why this server cannot run the filter, if any. See {@link #SETUP_HINT}.
+     */
     public static Optional<String> checkSupport() {
         var result =
                 Tool.run(
                         NFT_TIMEOUT,
                         "add table netdev belay_probe\n"
                                 + "add set netdev belay_probe open { type ifname; flags timeout; }\n",
-                        // -c: the kernel tries it and takes it back.
+                        // With -c, the kernel validates the commands and rolls them back.
                         List.of("nft", "-c", "-f", "-"));
         return result.isSuccess()
                 ? Optional.empty()
@@ -100,9 +104,8 @@ public final class PacketFilter {
     }
 
     /**
-     * Guards the taps, closed. They must exist.
-     *
-     * @param comparedOnly nothing gets out that COLO does not compare
+     * Installs the filter on existing taps, which start out closed.
+     * @param comparedOnly whether to drop traffic that COLO does not compare
      */
     public void install(Collection<String> taps, boolean comparedOnly) {
         if (taps.isEmpty()) {
@@ -126,19 +129,19 @@ public final class PacketFilter {
         }
     }
 
-    /** Whether this process knows the tap to be guarded so. */
+    /** Returns whether this process has set up the filter on the tap in the given mode. */
     public boolean isInstalled(String tap, boolean comparedOnly) {
         return deadlines.containsKey(tap)
                 && Boolean.valueOf(comparedOnly).equals(comparedOnlyByTap.get(tap));
     }
 
-    /** Lets nothing through, until it is opened again; the guard stays. */
+    /** Blocks all output until the taps are opened again. The filter stays installed. */
     public void close(Collection<String> taps) {
         cancelCloseAtExit(taps);
         close(taps, _ -> CLOSED);
     }
 
-    /** Lets nothing through until the next grant. What is mute stays so, whatever is granted. */
+    /** Blocks all output until the next lease grant. Muted taps stay muted. */
     public void closeUntilGrant(Collection<String> taps) {
         close(taps, oldDeadline -> oldDeadline == MUTED ? oldDeadline : CLOSED);
     }
@@ -159,12 +162,15 @@ public final class PacketFilter {
         }
     }
 
-    /** Counts taps as guarded that an earlier process of the node guarded. Opens nothing. */
+    /**
+     * Registers taps whose filter was installed by the previous node process. Does not open the
+     * taps.
+     */
     public void reattach(Collection<String> taps) {
         taps.forEach(tap -> deadlines.putIfAbsent(tap, CLOSED));
     }
 
-    /** Closes the taps until {@link #unmute}, whatever is granted. Returns at once. */
+    /** Closes the taps until {@link #unmute}, regardless of lease grants. Returns immediately. */
     public void mute(Collection<String> taps) {
         if (taps.isEmpty()) {
             return;
@@ -176,7 +182,7 @@ public final class PacketFilter {
                 .start(() -> {
                     lock.lock();
                     try {
-                        // Some may have been unmuted and opened again since.
+                        // Some taps may have been unmuted and reopened in the meantime.
                         closeInKernel(taps.stream().filter(tap -> !isOpen(tap)).toList());
                     } finally {
                         lock.unlock();
@@ -185,8 +191,8 @@ public final class PacketFilter {
     }
 
     /**
-     * Has the taps closed as soon as this process ends, and not only when their lease does. That
-     * holds until {@link #cancelCloseAtExit}, or until their guest has ended.
+     * Arranges for the taps to close as soon as this process exits, rather than when the lease
+     * expires. This applies until {@link #cancelCloseAtExit} is called or the guest terminates.
      */
     public void closeAtExit(Collection<String> taps) {
         cancelCloseAtExit(taps);
@@ -204,7 +210,10 @@ public final class PacketFilter {
         }
     }
 
-    /** Lets the taps stay open for their lease, even if this process ends. Returns at once. */
+    /**
+     * Lets the taps stay open until the lease expires, even if this process exits. Returns
+     * immediately.
+     */
     public void cancelCloseAtExit(Collection<String> taps) {
         taps.stream().map(exitHooks::remove).filter(Objects::nonNull).forEach(PacketFilterExitHook::cancel);
     }
@@ -213,7 +222,7 @@ public final class PacketFilter {
         return deadlines.getOrDefault(tap, CLOSED) > CLOSED;
     }
 
-    /** What fails closes by itself when the lease is over, which is later than wanted. */
+    /** Closes the taps. If every attempt fails, they close only when the lease expires. */
     private void closeInKernel(Collection<String> taps) {
         if (taps.isEmpty()) {
             return;
@@ -227,14 +236,17 @@ public final class PacketFilter {
         }
     }
 
-    /** Grants count again for the taps; they stay closed until the next. */
+    /** Allows lease grants to open the taps again. The taps stay closed until the next grant. */
     public void unmute(Collection<String> taps) {
         taps.forEach(tap ->
                 deadlines.computeIfPresent(
                         tap, (_, oldDeadline) -> oldDeadline == MUTED ? Long.valueOf(CLOSED) : oldDeadline));
     }
 
-    /** From here on guarded taps let out only what COLO compares, or everything. */
+    /**
+     * Switches filtered taps between passing only the traffic that COLO compares and passing all
+     * traffic.
+     */
     public void setComparedOnly(Collection<String> taps, boolean comparedOnly) {
         lock.lock();
         try {
@@ -259,13 +271,14 @@ public final class PacketFilter {
         }
     }
 
-    /** Applies while the tap lets out only what is compared, also if that begins later. */
+    /** Sets the IPv6 rule that applies whenever the tap is in compared-only mode. */
     public void setIpv6(String tap, Ipv6Rule rule) {
         lock.lock();
         try {
             var previousRule = ipv6Rules.getOrDefault(tap, Ipv6Rule.DROP);
             ipv6Rules.put(tap, rule);
-            // The rules of an adopted tap are unknown, but one that holds IPv6 is in lockstep.
+            // The new rule takes effect only in compared-only mode. The mode of a reattached tap is
+            // not recorded, but HOLD is used only in that mode.
             if (previousRule == rule || !(isInstalled(tap, true) || previousRule == Ipv6Rule.HOLD)) {
                 return;
             }
@@ -282,7 +295,7 @@ public final class PacketFilter {
         }
     }
 
-    /** Opens the taps until the deadline, and returns once the kernel knows. */
+    /** Opens the taps until the deadline, and returns once the kernel has applied the change. */
     public void openAndWait(Collection<String> taps, long deadline) {
         if (taps.isEmpty()) {
             return;
@@ -293,7 +306,7 @@ public final class PacketFilter {
         }
     }
 
-    /** Like openNow, but returns at once. */
+    /** Opens the taps until the deadline, without waiting for the kernel. */
     public void openAsync(Collection<String> taps, long deadline) {
         if (taps.isEmpty()) {
             return;
@@ -311,7 +324,11 @@ public final class PacketFilter {
                         (_, oldDeadline) -> oldDeadline == MUTED ? oldDeadline : Long.valueOf(Math.max(oldDeadline, deadline))));
     }
 
-    /** Under load this itself takes long, and more of the lease must be given away for it. */
+    /**
+     * Writes the current deadlines to the kernel and returns whether that succeeded in time. Each
+     * timeout is shortened by an allowance for the duration of the update. The allowance grows
+     * under load.
+     */
     private boolean renew() {
         lock.lock();
         try {
@@ -326,7 +343,8 @@ public final class PacketFilter {
                 var problem = openSet.renew(timeouts);
                 var duration = BootClock.nanos() - startNanos;
                 kernelDelay.recordDuration(duration);
-                // The kernel counts from when it got the order, now at the latest.
+                // The kernel starts the timeouts at some point during the update. If the update
+                // took longer than the allowance, a tap might stay open past its deadline.
                 if (problem.isEmpty() && duration <= allowance) {
                     return true;
                 }
@@ -341,7 +359,7 @@ public final class PacketFilter {
         }
     }
 
-    /** Somebody flushed the rules, a firewall's restart for one: nothing guards. */
+    /** Restores the rules after they were flushed externally, for example by a firewall restart. */
     private void rebuild(String problem) {
         log.warn("Packet filter is missing or broken; rebuilding it: {}", problem);
         var result = runNft(chainCommands(deadlines.keySet()));
@@ -354,7 +372,6 @@ public final class PacketFilter {
         return deadlines.values().stream().mapToLong(Long::longValue).max().orElse(MUTED);
     }
 
-    /** How many milliseconds each tap may stay open from now on. */
     private Map<String, Long> timeoutsMillis(long now, long allowance) {
         var timeouts = new HashMap<String, Long>();
         deadlines.forEach((tap, deadline) -> {
@@ -386,7 +403,10 @@ public final class PacketFilter {
         return lines.toString();
     }
 
-    /** IPv4 with a VLAN tag is not compared either, and its type is that of the tag. */
+    /**
+     * Returns the rules for compared-only mode. COLO does not compare VLAN-tagged IPv4. The rules
+     * drop such frames too, because their outer EtherType is not IP.
+     */
     private String uncomparedTrafficRules(String tap) {
         return Stream.concat(
                         ipv6Rules.getOrDefault(tap, Ipv6Rule.DROP).rules().stream(),
@@ -397,7 +417,10 @@ public final class PacketFilter {
                 .collect(Collectors.joining());
     }
 
-    /** Forgets the taps; to be called when they are gone or nobody can send through them. */
+    /**
+     * Removes the filter from the taps. Call this only after the taps are deleted or no process can
+     * send through them.
+     */
     public void release(Collection<String> taps) {
         cancelCloseAtExit(taps);
         lock.lock();
@@ -406,7 +429,8 @@ public final class PacketFilter {
                 deadlines.remove(tap);
                 comparedOnlyByTap.remove(tap);
                 ipv6Rules.remove(tap);
-                // Either may be gone with the tap, depending on the kernel.
+                // Depending on the kernel, the element and the chain may have been removed with the
+                // tap.
                 openSet.remove(List.of(tap));
                 openSet.deleteChain(tap);
             }

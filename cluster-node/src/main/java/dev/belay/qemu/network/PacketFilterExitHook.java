@@ -7,8 +7,9 @@ import java.util.Collection;
 import java.util.List;
 
 /**
- * Takes taps out of a gate's open set when this process ends, however it ends. An {@code nft} has
- * read the commands for that and waits for the end of its input, which the kernel brings about.
+ * Blocks the output of tap devices in the {@link PacketFilter} when this process exits, even if it
+ * crashes. The commands are piped in advance to a child {@code nft} process, which runs them only
+ * at end of input. That happens when this process exits and the kernel closes the pipe.
  */
 final class PacketFilterExitHook {
     private final Process nft;
@@ -19,7 +20,8 @@ final class PacketFilterExitHook {
 
     static PacketFilterExitHook install(String table, Collection<String> taps) throws IOException {
         var names = taps.stream().map(tap -> '"' + tap + '"').toList();
-        // Deleting an element that has timed out would fail, and leave the other ones in the set.
+        // Add first: deleting an expired element would fail and leave the other elements in the
+        // set.
         var commands =
                 """
                 add element netdev %1$s open { %2$s }
@@ -32,7 +34,7 @@ final class PacketFilterExitHook {
         return new PacketFilterExitHook(nft);
     }
 
-    /** Leaves the taps as they are when this process ends. Returns at once. */
+    /** Cancels the hook, leaving the taps unchanged. Returns immediately. */
     void cancel() {
         nft.destroyForcibly();
     }

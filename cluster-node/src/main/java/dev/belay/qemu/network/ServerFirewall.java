@@ -12,11 +12,14 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What this server's firewall does to its VMs. It sees what bridges forward only where the kernel
- * is told to show it, as Docker does.
+ * Detects whether this server's firewall blocks VM traffic. The firewall sees bridged traffic only
+ * if bridge netfilter is enabled, for example by Docker.
  */
 public final class ServerFirewall {
-    /** To print thousands of rules takes a while; the look may cost a hundredth of a processor. */
+    /**
+     * Listing thousands of rules is slow. The refresh interval is this multiple of the listing
+     * time, which limits the cost to 1% of a CPU.
+     */
     private static final int REFRESH_INTERVAL_FACTOR = 100;
 
     private static final Duration NFT_TIMEOUT = Duration.ofSeconds(5);
@@ -25,14 +28,17 @@ public final class ServerFirewall {
 
     private String rules = "";
 
-    /** What these rules drop, by the bridges of a VM: each VM asks every second. */
+    /** Caches results for the current rules, because each VM is checked every second. */
     private final Map<Set<String>, List<String>> blockingTablesByBridges = new HashMap<>();
 
     private long nextRefreshNanos = System.nanoTime();
 
     private ServerFirewall() {}
 
-    /** Blocks shortly. */
+    /**
+     * Returns a user-facing message if the firewall blocks traffic on the bridges. This method
+     * blocks briefly.
+     */
     static Optional<String> findProblem(Set<String> bridges) {
         return filtersBridgedTraffic()
                 ? INSTANCE.blockingTables(bridges).stream()
@@ -43,7 +49,7 @@ public final class ServerFirewall {
                 : Optional.empty();
     }
 
-    /** Whether rules for IPv4 see what bridges forward. */
+    /** Returns whether IPv4 firewall rules apply to bridged traffic. */
     public static boolean filtersBridgedTraffic() {
         try {
             return Files.readString(BRIDGE_NETFILTER_SYSCTL).strip().equals("1");
@@ -52,12 +58,12 @@ public final class ServerFirewall {
         }
     }
 
-    /** Blocks. */
+    /** Lists the nftables rules. This method blocks. */
     public static Tool.Result listRuleset() {
         return Tool.run(NFT_TIMEOUT, List.of("nft", "list", "ruleset"));
     }
 
-    /** By the rules that were last seen; nothing where they cannot be seen. */
+    /** Evaluates the most recently read rules. The result is empty if the rules cannot be read. */
     private synchronized List<String> blockingTables(Set<String> bridges) {
         long startNanos = System.nanoTime();
         if (startNanos - nextRefreshNanos >= 0) {

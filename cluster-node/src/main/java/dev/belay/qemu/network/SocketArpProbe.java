@@ -9,8 +9,8 @@ import java.time.Duration;
 import java.util.HexFormat;
 
 /**
- * An ARP request that is sent through one network device, even if that is a bridge port. It has no
- * sender address, so it changes no ARP cache.
+ * An ARP request that is sent directly through one network device, even a bridge port. The request
+ * has no sender IP address, so it does not affect ARP caches.
  */
 public final class SocketArpProbe implements ArpProbe {
     private static final int AF_PACKET = 17;
@@ -66,7 +66,10 @@ public final class SocketArpProbe implements ArpProbe {
         socket.close();
     }
 
-    /** A BPF program, so that other traffic cannot fill the socket's buffer before the reply. */
+    /**
+     * Returns a BPF program that accepts only ARP replies from the address, so that other traffic
+     * cannot fill the socket's buffer.
+     */
     private static long[] replyFilter(Inet4Address address) {
         return new long[] {
             instruction(LOAD_SHORT, 0, 0, ETHERTYPE_OFFSET),
@@ -83,12 +86,12 @@ public final class SocketArpProbe implements ArpProbe {
     private static ByteBuffer requestFrame(Link device, Inet4Address address) {
         var mac = HexFormat.ofDelimiter(":").parseHex(device.address());
         return ByteBuffer.allocate(FRAME_BYTES)
-                // To all.
+                // The broadcast address.
                 .putShort((short) -1)
                 .putInt(-1)
                 .put(mac)
                 .putShort((short) ETH_P_ARP)
-                // Ethernet, IPv4, and the length of an address of each.
+                // Ethernet, IPv4, and their address lengths.
                 .putShort((short) 1)
                 .putShort((short) 0x800)
                 .putShort((short) 0x604)
@@ -109,7 +112,7 @@ public final class SocketArpProbe implements ArpProbe {
                 .clear();
     }
 
-    /** As this machine has them in memory: little end first. */
+    /** Encodes a BPF instruction for a little-endian machine. */
     private static long instruction(int code, int jumpIfTrue, int jumpIfFalse, int value) {
         return (long) value << 32 | (long) jumpIfFalse << 24 | (long) jumpIfTrue << 16 | code;
     }

@@ -6,16 +6,18 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * The spanning tree protocol of a bridge. With it the kernel lets a port that joins listen and
- * learn first, for the forward delay each, and drops its packets meanwhile. It refuses a forward
- * delay below 2 s then, so only a bridge without the protocol forwards at once.
+ * Reads a bridge's spanning tree protocol (STP) settings. With STP, a new port drops packets while
+ * it goes through the listening and learning states. Each state lasts for the bridge's {@code
+ * forward_delay}, which is at least 2 s, so only a bridge without STP forwards immediately.
  */
 public final class SpanningTree {
     private static final int TICKS_PER_SECOND = 100;
 
     private SpanningTree() {}
 
-    /** For how long a VM is not heard whose tap joins this bridge; zero where that is not known. */
+    /**
+     * Returns how long the bridge drops the packets of a newly attached tap, or zero if unknown.
+     */
     public static Duration timeUntilForwarding(String bridge) {
         return timeUntilForwarding(Path.of("/sys/class/net", bridge, "bridge"));
     }

@@ -10,8 +10,9 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * Names of taps and of the nft table. The kernel allows 15 characters, so they are hashes; the
- * first part is the node's own, because several nodes may share one kernel in a test.
+ * Derives the names of a node's network devices and nftables table. The kernel allows only 15
+ * characters, so the names are built from hashes. The prefix is unique to the node, because several
+ * nodes may share a kernel in tests.
  */
 public record TapNames(String nodeHash) {
     private static final String PREFIX = "bly";
@@ -24,7 +25,7 @@ public record TapNames(String nodeHash) {
         return new TapNames(hash(server + " " + runDir.toAbsolutePath().normalize(), 4));
     }
 
-    /** Whether a network device is Belay's own, of whatever node. */
+    /** Returns whether any Belay node created the network device. */
     public static boolean isOwnedByBelay(String device) {
         return device.startsWith(PREFIX);
     }
@@ -37,7 +38,10 @@ public record TapNames(String nodeHash) {
         return "belay_" + nodeHash;
     }
 
-    /** The same in every epoch: an older replica's tap is gone before a newer one starts. */
+    /**
+     * Returns the name of a NIC's tap. Every run of the VM uses the same name, because the old tap
+     * is deleted before the VM starts again.
+     */
     public String tap(VmName vm, int nic) {
         return prefix() + hash(vm.value(), 6) + "." + nic;
     }
@@ -48,22 +52,34 @@ public record TapNames(String nodeHash) {
                 .toList();
     }
 
-    /** Of the interfaces whose names begin with {@link #prefix} only taps have a dot. */
+    /**
+     * Returns whether the device is a tap of this node. Among the names that start with {@link
+     * #prefix}, only tap names contain a dot.
+     */
     public boolean isTap(String name) {
         return name.startsWith(prefix()) && name.indexOf('.') > 0;
     }
 
-    /** The bridge of Belay's own in which a bridge's guests are during a detour. */
+    /**
+     * Returns the name of the temporary bridge that replaces the given bridge while its uplink (the
+     * NIC to the client network) is down.
+     */
     public String failoverBridge(String bridge) {
         return prefix() + "d" + hash(bridge, 6);
     }
 
-    /** This server's end of the tunnel through which they go. */
+    /**
+     * Returns the name of the local end of the tunnel through which local guests use another
+     * server's uplink.
+     */
     public String borrowerTunnel(String bridge) {
         return prefix() + "t" + hash(bridge, 6);
     }
 
-    /** The end of a tunnel through which guests of another server use this one's bridge. */
+    /**
+     * Returns the name of the local end of the tunnel through which another server's guests use the
+     * local bridge.
+     */
     public String lenderTunnel(String bridge, ServerName borrower) {
         return prefix() + "l" + hash(bridge + " " + borrower, 6);
     }

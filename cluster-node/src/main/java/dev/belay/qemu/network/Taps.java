@@ -22,7 +22,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The taps between guests and the server's bridges. Blocks shortly. */
+/**
+ * Manages the tap devices that connect guests to the server's bridges. Methods may block briefly.
+ */
 public final class Taps {
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
     private static final int IFF_UP = 1;
@@ -31,7 +33,6 @@ public final class Taps {
     private static final short IFLA_MTU = 4;
     private static final short IFLA_MASTER = 10;
 
-    /** The length of an attribute that is a number. */
     private static final short INT_ATTRIBUTE_BYTES = 8;
 
     private static final int LINK_MESSAGE_BYTES = Netlink.HEADER_BYTES + 16;
@@ -39,19 +40,25 @@ public final class Taps {
     private static final int TIMED_OUT = 110;
     private static final Path INTERFACES_DIR = Path.of("/sys/class/net");
 
-    /** Not virtual: the kernel may keep them waiting, and with them their carrier. */
+    /**
+     * Uses platform threads, because a call that blocks in the kernel would pin a carrier thread.
+     */
     private static final Executor NETLINK_EXECUTOR =
             Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("taps").factory());
 
     private Taps() {}
 
-    /** Makes them, down and in no bridge; what somebody left under the name goes first. */
+    /**
+     * Creates the taps, down and unattached, replacing any leftover devices with the same names.
+     */
     public static void create(List<String> taps) {
         create(taps, false);
     }
 
     /**
-     * @param forConfinedQemu whether a confined QEMU is to open them
+     * Creates the taps like {@link #create(List)}.
+     * @param forConfinedQemu whether a QEMU that runs as an unprivileged user must be able to open
+     * the taps
      */
     public static void create(List<String> taps, boolean forConfinedQemu) {
         if (taps.isEmpty()) {
@@ -73,8 +80,9 @@ public final class Taps {
     }
 
     /**
-     * The MAC of a port of this name, higher than any card's: a bridge without an address of its
-     * own takes the lowest of its ports', and the server is to keep it.
+     * Returns a MAC address for a bridge port. The address is higher than that of any NIC, because
+     * by default a bridge takes the lowest address among its ports, and the server's address must
+     * not change.
      */
     public static byte[] macAddress(String port) {
         return ByteBuffer.allocate(6).putShort((short) 0xfe00).putInt(port.hashCode()).array();
@@ -88,9 +96,11 @@ public final class Taps {
     }
 
     /**
-     * Up and in that bridge, also when it is so already, and with the bridge's MTU: the smallest of
-     * its ports would change that of the bridge. In the kernel's own words: a takeover waits for
-     * it, and to start {@code ip} takes longer than the rest of it.
+     * Brings the tap up and attaches it to the bridge. This method is idempotent. The tap gets the
+     * bridge's MTU, because a bridge takes the smallest MTU among its ports.
+     *
+     * <p>This method uses netlink directly, because a lockstep failover waits for it, and starting
+     * {@code ip} would take longer than the rest of the failover.
      */
     public static void attach(String tap, String bridge) {
         try {
@@ -113,7 +123,10 @@ public final class Taps {
         }
     }
 
-    /** A message to which its attributes are added; of the device's flags only UP is set. */
+    /**
+     * Returns a link message that sets only the UP flag, with space for the caller to append
+     * attributes.
+     */
     private static ByteBuffer linkMessage(short type, int deviceIndex, int attributeBytes) {
         return ByteBuffer.allocate(LINK_MESSAGE_BYTES + attributeBytes)
                 .order(ByteOrder.nativeOrder())
@@ -129,7 +142,7 @@ public final class Taps {
                 .putInt(IFF_UP);
     }
 
-    /** Returns the kernel's error, or 0. */
+    /** Sends the request and returns the kernel's error code, or 0 on success. */
     private static int sendRequest(ByteBuffer message) throws IOException {
         var reply = new CompletableFuture<Integer>();
         NETLINK_EXECUTOR.execute(() -> {
@@ -163,9 +176,11 @@ public final class Taps {
     }
 
     /**
-     * Whether a tap is in the bridge and lets through what fits into it, or is led around the
-     * bridge's dead uplink. One with a larger MTU than the bridge does no harm, and a bridge that
-     * had a small port for a while grows again only if no tap followed it down.
+     * Returns whether the tap is correctly attached. It must either be on the given bridge and have
+     * at least that bridge's MTU, or be on one of Belay's failover bridges.
+     *
+     * <p>A larger MTU is harmless and must be kept. Another port may lower the bridge's MTU
+     * temporarily, and lowering the tap's MTU too would make that change permanent.
      */
     static boolean isAttached(String tap, String bridge) throws IOException {
         var master = INTERFACES_DIR.resolve(tap).resolve("master");
@@ -176,7 +191,10 @@ public final class Taps {
         return TapNames.isOwnedByBelay(name) || (name.equals(bridge) && mtu(tap) >= mtu(bridge));
     }
 
-    /** In no bridge: nobody outside hears it. */
+    /**
+     * Brings the taps up without attaching them to a bridge, so their traffic does not reach the
+     * network.
+     */
     public static void bringUp(List<String> taps) {
         if (!taps.isEmpty()) {
             runIp(
@@ -187,9 +205,12 @@ public final class Taps {
         }
     }
 
-    /** Those that are there. Also while others take over, so it is not left to {@code ip}. */
+    /**
+     * Deletes the taps that exist. This may run while other VMs are failing over, so it uses
+     * netlink, which is cheaper than starting {@code ip}.
+     */
     public static void delete(List<String> taps) {
-        // The tap goes last, so that whoever finds it missing has nothing left to delete.
+        // The tap is deleted last, so a missing tap implies that its VLAN devices are deleted too.
         var devices =
                 Stream.concat(
                         taps.stream().flatMap(device -> VlanPort.devicesOf(device).stream()),
@@ -201,7 +222,7 @@ public final class Taps {
                     throw new IOException("the kernel rejected the change, error " + error);
                 }
             } catch (NoSuchFileException e) {
-                // It is gone already.
+                // The device is already deleted.
             } catch (IOException e) {
                 throw failure("Tap device " + device + " could not be removed", e.getMessage());
             }
@@ -224,7 +245,6 @@ public final class Taps {
         return Files.isDirectory(INTERFACES_DIR.resolve(name).resolve("bridge"));
     }
 
-    /** Every interface whose name starts so, to find what nobody remembers. */
     public static List<String> devicesWithPrefix(String prefix) throws IOException {
         try (var paths = Files.list(INTERFACES_DIR)) {
             return paths.map(path -> path.getFileName().toString())
@@ -250,7 +270,7 @@ public final class Taps {
                 true);
     }
 
-    /** Returns the bridges that are not Belay's own. */
+    /** Returns the bridges that Belay did not create. */
     public static List<String> bridgesForVms() throws IOException {
         return devicesWithPrefix("").stream()
                 .filter(name -> isBridge(name) && !TapNames.isOwnedByBelay(name))

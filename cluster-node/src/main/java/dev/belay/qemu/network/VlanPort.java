@@ -12,16 +12,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Tags the frames of one NIC. Its tap is the access port of a private VLAN-aware bridge, whose
- * trunk is a veth pair:
+ * Adds VLAN tags to the frames of one guest NIC. The NIC's tap is the access port of a private
+ * VLAN-aware bridge. A veth pair connects that bridge to the server's bridge, such as {@code br0}:
  *
  * <pre>
- *  tap (untagged) - private bridge - inner end (tagged) = outer end - br0 - uplink
+ *  tap (untagged) - private bridge - inner end (tagged) = outer end - br0 - physical NIC
  * </pre>
  *
- * <p>The outer end is named like a tap and takes its place in {@code br0}, so uplink failover needs
- * no knowledge of VLANs. The packet filter and lockstep see untagged frames at the tap. Blocks
- * briefly.
+ * <p>The outer end of the veth pair is named like a tap and replaces the tap in {@code br0}, so code
+ * that moves taps between bridges needs no special handling for VLANs. The packet filter and QEMU
+ * see only untagged frames. Methods may block briefly.
  */
 public final class VlanPort {
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
@@ -37,12 +37,15 @@ public final class VlanPort {
 
     private VlanPort() {}
 
-    /** Returns the device that joins the NIC's bridge: the outer end, or the tap itself. */
+    /** Returns the device to attach to the server's bridge. */
     static String portOf(String tap, NicSpec nic) {
         return nic.vlan().isPresent() ? outerEnd(tap) : tap;
     }
 
-    /** The devices that must be deleted with a tap. The inner end goes with the outer one. */
+    /**
+     * Returns the devices that must be deleted with a tap. Deleting the outer end also deletes the
+     * inner end.
+     */
     static List<String> devicesOf(String tap) {
         return tap.matches(".+\\.\\d") ? List.of(outerEnd(tap), privateBridge(tap)) : List.of();
     }
@@ -60,7 +63,9 @@ public final class VlanPort {
         return tap.replace('.', 'b');
     }
 
-    /** Replaces any earlier devices with those that the NIC needs, not yet joined to its bridge. */
+    /**
+     * Deletes and recreates the NIC's VLAN devices. Does not attach them to the server's bridge.
+     */
     public static void configure(String tap, NicSpec nic) {
         Taps.delete(devicesOf(tap));
         if (nic.vlan().isEmpty()) {
@@ -103,7 +108,10 @@ public final class VlanPort {
         }
     }
 
-    /** Call after joining: a VLAN-aware bridge drops the tags that a port does not list. */
+    /**
+     * Allows the NIC's VLAN on the outer end, which must already be attached to the server's
+     * bridge. If that bridge is VLAN-aware, it drops all VLANs that are not explicitly allowed.
+     */
     static void allowOnBridge(String tap, NicSpec nic) {
         if (nic.vlan().isPresent() && isVlanAware(nic.bridge())) {
             run("bridge", nic, "vlan add dev %s vid %d\n".formatted(outerEnd(tap), nic.vlan().get()));

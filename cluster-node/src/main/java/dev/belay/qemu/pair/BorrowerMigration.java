@@ -8,9 +8,10 @@ import dev.belay.replica.HypervisorException;
 import java.util.List;
 
 /**
- * A guest that runs over another server's disks follows them there: only its memory is sent. Once
- * QEMU calls that complete it never goes on here, whatever went wrong besides: over there it may.
- * Blocks.
+ * Migrates a <em>borrower</em> to its mirror server. A borrower is a guest whose local disks are
+ * outdated, so that it uses the mirror's disks over the network. Only memory needs to be
+ * transferred. Once QEMU reports completion, the guest may be running on the target, so it never
+ * resumes locally, even after an error. All methods block.
  */
 public final class BorrowerMigration {
     private final QemuSettings settings;
@@ -34,7 +35,7 @@ public final class BorrowerMigration {
         this.context = context;
     }
 
-    /** When it fails, the guest runs on here. */
+    /** Runs the migration. If it fails, the guest keeps running on this server. */
     public List<Timing> run() {
         if (isMigrated(qmp)) {
             return List.of();
@@ -61,7 +62,7 @@ public final class BorrowerMigration {
         }
     }
 
-    /** What QEMU says of its last migration may be of an earlier one. */
+    /** Checks the run state, because QEMU's migration status may refer to an earlier migration. */
     private static boolean isMigrated(PairQmp qmp) {
         return qmp.status().equals("postmigrate");
     }
@@ -76,7 +77,9 @@ public final class BorrowerMigration {
         }
     }
 
-    /** Lets a guest go on that stands still for want of its disks, unless it was sent. */
+    /**
+     * Resumes a guest that was paused by a disk failure. Throws if the guest has already migrated.
+     */
     static void resume(PairMember member) {
         if (isMigrated(member.qmp())) {
             throw new HypervisorException(

@@ -6,18 +6,20 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 
 /**
- * The checkpoints of a primary in lockstep, as QEMU tells them: the guest stops, and runs again.
- * Thread-safe.
+ * Tracks a lockstep primary's checkpoints by observing QEMU's STOP and RESUME events. A checkpoint
+ * is a brief pause in which the guest's state is copied to the secondary. This class is
+ * thread-safe.
  *
- * <p>As measured, QEMU counts the delay from one stop to the next, give or take some 30 ms. One
- * that comes before its time was asked for: by the comparison of what the two copies say, or by us.
+ * <p>QEMU's checkpoint delay is the interval from one STOP to the next, and was measured to be
+ * accurate to about 30 ms. If a checkpoint starts sooner, either Belay forced it or the outputs of
+ * the primary and the secondary diverged.
  */
 public final class CheckpointTracker {
     private static final int HISTORY_SIZE = 64;
     private static final long JITTER_NANOS = 40_000_000;
     private static final double JITTER_FRACTION = 0.15;
 
-    /** On a busy machine one is late now and then. */
+    /** Allows for checkpoints that are occasionally late on a busy machine. */
     private static final long OVERDUE_NANOS = 500_000_000;
 
     private record Checkpoint(long stopNanos, long resumeNanos, boolean causedByDivergence) {
@@ -26,7 +28,7 @@ public final class CheckpointTracker {
         }
     }
 
-    /** The newest last. */
+    /** Ordered from oldest to newest. */
     private final Deque<Checkpoint> history = new ArrayDeque<>();
 
     private long delayNanos;
@@ -43,25 +45,26 @@ public final class CheckpointTracker {
         this.delayNanos = delay.toNanos();
     }
 
-    /** Setting the delay makes QEMU take a checkpoint at once. */
+    /** Records a new delay. Setting the delay makes QEMU take a checkpoint immediately. */
     synchronized void onDelayChanged(Duration delay) {
         delayNanos = delay.toNanos();
         nextIsForced = true;
     }
 
-    /** The next one is asked for by us, and says nothing about the guest. */
+    /** Marks the next checkpoint as forced by Belay, so that it does not count as a divergence. */
     synchronized void onCheckpointForced() {
         nextIsForced = true;
     }
 
-    /** Found so; nothing is taken for that. */
+    /** Records the delay that QEMU already uses, without expecting a checkpoint. */
     synchronized void restoreDelay(Duration delay) {
         delayNanos = delay.toNanos();
     }
 
     /**
-     * QEMU counts by the wall clock, up to 11.1: when that is set back, it passes none for as long,
-     * and whatever the two copies say in other words is never heard.
+     * Returns whether a periodic checkpoint is overdue. QEMU 11.1 and earlier schedule checkpoints
+     * by the wall clock. If that clock jumps back, checkpoints stop until it catches up, and any
+     * output that is waiting for a checkpoint stays blocked.
      */
     synchronized boolean isOverdue(long now) {
         return currentStopNanos < 0 && now - lastEventNanos > delayNanos + OVERDUE_NANOS;
@@ -102,7 +105,7 @@ public final class CheckpointTracker {
         return pausedNanos / 1_000_000;
     }
 
-    /** Those that ended after {@code since}. */
+    /** Summarizes the checkpoints that ended after the given time. */
     synchronized CheckpointDelayPolicy.Sample sampleSince(long since) {
         var checkpoints = history.stream().filter(checkpoint -> checkpoint.resumeNanos() > since).toList();
         return new CheckpointDelayPolicy.Sample(

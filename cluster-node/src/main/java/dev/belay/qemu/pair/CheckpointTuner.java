@@ -17,8 +17,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Measures what lockstep costs one VM, on its primary, and sets the delay between checkpoints as
- * {@link CheckpointDelayPolicy} says. Looking blocks, and is done by one thread at a time.
+ * Measures the overhead of lockstep on a VM's primary, and uses {@link CheckpointDelayPolicy} to
+ * adjust the delay between checkpoints. A checkpoint is a brief pause in which the guest's state is
+ * copied to the secondary.
+ *
+ * <p>{@link #poll} blocks and must not be called concurrently.
  */
 final class CheckpointTuner {
     private static final Logger log = LoggerFactory.getLogger(CheckpointTuner.class);
@@ -33,10 +36,9 @@ final class CheckpointTuner {
     private final PairState pairState;
     private final CheckpointTracker checkpoints;
 
-    /** Held while the delay is set. */
     private final Object delayLock = new Object();
 
-    /** The delay that QEMU has, as far as is known. */
+    /** QEMU's current checkpoint delay, or empty if it must be queried. */
     private Optional<Duration> delay = Optional.empty();
 
     private long lastPollNanos = System.nanoTime();
@@ -60,8 +62,8 @@ final class CheckpointTuner {
     }
 
     /**
-     * What is counted here as of now, the rest as of the last look; empty before the first. Any
-     * thread.
+     * Returns the statistics, or empty before the first poll. The checkpoint totals are current;
+     * all other values date from the last poll. May be called from any thread.
      */
     Optional<LockstepStatistics> statistics() {
         return statistics.map(snapshot ->
@@ -91,7 +93,7 @@ final class CheckpointTuner {
                     sample.onDemand(),
                     sample.checkpoints(),
                     latencyBudget().toMillis());
-            // When it cannot be set, what it is now is looked up anew.
+            // If setting the delay fails, the next poll queries the actual value.
             delay = Optional.empty();
             synchronized (delayLock) {
                 checkpoints.onDelayChanged(nextDelay);
@@ -105,7 +107,10 @@ final class CheckpointTuner {
         return checkpoints.isOverdue(System.nanoTime());
     }
 
-    /** Fails when they do not within the limit. Any thread. Blocks. */
+    /**
+     * Forces a checkpoint and blocks until it completes. Throws on timeout. May be called from any
+     * thread.
+     */
     void forceCheckpoint() {
         var initialCount = checkpoints.count();
         var startNanos = System.nanoTime();
@@ -114,7 +119,8 @@ final class CheckpointTuner {
             checkpoints.onCheckpointForced();
             setDelay(shortTimeoutQmp, queryDelay(shortTimeoutQmp));
         }
-        // One that was under way had stopped the guest before, so it will do.
+        // A checkpoint that was already in progress also counts, because the guest is paused
+        // throughout a checkpoint.
         if (!Await.until(CHECKPOINT_TIMEOUT, () -> checkpoints.count() > initialCount)) {
             throw new HypervisorException(
                     replica.runRight()
@@ -134,14 +140,17 @@ final class CheckpointTuner {
                 qmp.run("query-migrate-parameters").path("x-checkpoint-delay").asLong());
     }
 
-    /** QEMU passes a checkpoint at once then, also when it is what it was. */
+    /**
+     * Sets the delay, which makes QEMU take a checkpoint immediately, even if the value is
+     * unchanged.
+     */
     private static void setDelay(PairQmp qmp, Duration delay) {
         qmp.run(
                 "migrate-set-parameters",
                 QmpClient.arguments().put("x-checkpoint-delay", delay.toMillis()));
     }
 
-    /** An earlier process of the node may have changed it. */
+    /** Reads the delay from QEMU, because an earlier node process may have changed it. */
     private void loadDelay() {
         var currentDelay = queryDelay(qmp);
         delay = Optional.of(currentDelay);
@@ -189,7 +198,10 @@ final class CheckpointTuner {
                 : Optional.empty();
     }
 
-    /** QEMU does not tell it while in lockstep; the kernel knows of the connection. */
+    /**
+     * Reads the migration connection's byte count from the kernel, because QEMU does not report it
+     * during lockstep.
+     */
     private OptionalLong queryBytesSent() {
         var destination = PairCommand.endpoint(pairState.address().host(), pairState.address().migrationPort());
         var result = Tool.run(SS_COMMAND_TIMEOUT, List.of("ss", "-tinH", "dst", destination));

@@ -8,21 +8,24 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
 /**
- * The file by which a primary asks what its other server's copy of a disk holds, and is told. That
- * server shows it beside the disks.
+ * The file through which a primary requests and receives the checksums of its peer's disk copy. The
+ * peer exports the file over NBD, along with the disks.
  *
  * <pre>
- *  block 0   the question: a number that was never used before, and the key of the hashes
- *  block 1   the question that is answered below, 0 while none is; size of the disk; size of a
- *            chunk; bytes read so far, and how many will be; 1 if an even question selects XXH64;
- *            a number that changes while that server works; 1 while the sync is queued there
- *  block 2…  the hashes
+ *  block 0   request ID: a unique number, which is also the hash key
+ *  block 1   response header:
+ *              ID of the completed request, or 0
+ *              disk size and chunk size
+ *              bytes read so far, and total bytes to read
+ *              1 if the peer supports the fast hash (XXH64), which is used for even request IDs
+ *              a counter that changes while the peer is working
+ *              1 while the sync is queued on the peer
+ *  block 2…  checksums
  * </pre>
  */
 final class ChecksumExchangeFile implements AutoCloseable {
     static final int BLOCK_BYTES = 4096;
 
-    /** Blocks before the hashes. */
     static final int HEADER_BLOCKS = 2;
 
     static final int CHECKSUMS_OFFSET = HEADER_BLOCKS * BLOCK_BYTES;
@@ -34,7 +37,7 @@ final class ChecksumExchangeFile implements AutoCloseable {
         this.file = file;
     }
 
-    /** Makes one with no question in it. */
+    /** Creates a file with no pending request. */
     static ChecksumExchangeFile create(Path path, long diskSize) throws IOException {
         var file =
                 FileChannel.open(
@@ -48,12 +51,11 @@ final class ChecksumExchangeFile implements AutoCloseable {
         return exchangeFile;
     }
 
-    /** Of all of it, for such a disk. */
     private static int totalBlocks(long diskSize) {
         return HEADER_BLOCKS + (DiskChecksums.totalHashBytes(diskSize) + BLOCK_BYTES - 1) / BLOCK_BYTES;
     }
 
-    /** 0: none. */
+    /** Returns the current request ID, or 0 if there is no request. */
     long readRequestId() throws IOException {
         var id = ByteBuffer.allocate(Long.BYTES);
         return file.read(id, 0) == Long.BYTES ? id.getLong(0) : 0;
@@ -67,7 +69,7 @@ final class ChecksumExchangeFile implements AutoCloseable {
         writeHeader(0, diskSize, doneBytes, totalBytes, false);
     }
 
-    /** Asks the primary to wait. That lapses unless it is repeated. */
+    /** Asks the primary to wait. The primary stops waiting unless this is called repeatedly. */
     void writeQueued(long diskSize) throws IOException {
         queueHeartbeats++;
         writeHeader(0, diskSize, 0, 0, true);
@@ -75,7 +77,7 @@ final class ChecksumExchangeFile implements AutoCloseable {
 
     void writeResponse(long requestId, DiskChecksums checksums) throws IOException {
         write(checksums.bytes(), CHECKSUMS_OFFSET);
-        // Last of all: whoever finds it finds the hashes, too.
+        // Write the header last, so that the checksums are complete when it becomes visible.
         writeHeader(requestId, checksums.diskSize(), 0, 0, false);
     }
 
@@ -106,7 +108,6 @@ final class ChecksumExchangeFile implements AutoCloseable {
         file.close();
     }
 
-    /** What the primary has got of it. */
     record ResponseHeader(
             long requestId,
             long diskSize,
@@ -133,7 +134,9 @@ final class ChecksumExchangeFile implements AutoCloseable {
                     header.getLong() == 1);
         }
 
-        /** Fails when it is the answer to another question. */
+        /**
+         * Throws unless this is the response to the given request, for a disk of the given size.
+         */
         void requireMatch(long expectedId, long size) throws IOException {
             if (requestId != expectedId || diskSize != size || chunkSize != DiskChecksums.chunkSize(size)) {
                 throw new IOException(

@@ -24,32 +24,38 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells a primary what the old copies of its disks on this server hold, so that it copies only what
- * differs. Best effort: who is told nothing copies all.
+ * Serves the checksums of this server's copies of a VM's disks. The primary, which runs the VM on
+ * another server, uses them to copy only the differences or to verify the copies. This is best
+ * effort: a primary that receives no checksums copies everything.
+ *
+ * <p>An <em>offer</em> is a session during which requests are served. Requests and responses pass
+ * through one {@link ChecksumExchangeFile} per disk, which is exported over NBD.
  */
 public final class ChecksumProvider {
     private static final Logger log = LoggerFactory.getLogger(ChecksumProvider.class);
 
-    /** Between verifications. */
+    /** The poll interval between verifications. */
     private static final long IDLE_POLL_MILLIS = 1000;
 
     private static final long POLL_MILLIS = 50;
 
-    /** The first file of each offer that has a thread in this process. */
+    /** The active offers. Each is identified by the exchange file of its first disk. */
     private static final Set<Path> ACTIVE_OFFERS = ConcurrentHashMap.newKeySet();
 
-    /** The large syncs that this server receives. Each holds its place until its offer ends. */
+    /**
+     * Queues the large syncs that this server receives. Each sync keeps its slot until its offer
+     * ends.
+     */
     private static final BulkQueue INCOMING_SYNCS = new BulkQueue();
 
-    /** A disk's copy, and where its primary asks for it. */
     private record OfferedDisk(Path diskFile, Path exchangePath, ChecksumExchangeFile exchangeFile, long size) {}
 
     private ChecksumProvider() {}
 
     /**
-     * Before a primary knows of this secondary. New, empty copies are not worth comparing.
-     *
-     * @param exporterQmp which shows it the disks
+     * Starts an offer. Call this before the replica's address is sent to the primary. Empty copies
+     * are not compared.
+     * @param exporterQmp the QMP connection to the process that exports the disks
      */
     public static void offer(
             QemuSettings settings, Replica replica, PairQmp exporterQmp, PairPurpose purpose) {
@@ -75,10 +81,11 @@ public final class ChecksumProvider {
         }
     }
 
-    /** For a verification. An offer that is still being served stays as it is. */
+    /** Starts an offer for a verification, unless an offer is already active. */
     public static void offerForVerification(QemuSettings settings, PairMember member) throws IOException {
         var replica = member.replica();
-        // That ends the offer for the initial sync, also after a restart of the node.
+        // End any offer that is left from the initial sync. The previous node process may have
+        // started it.
         if (member.state().address().isMirror()) {
             member.onSyncCompleted();
         }
@@ -123,7 +130,7 @@ public final class ChecksumProvider {
             for (var diskIndex : replica.manifest().spec().mirroredDiskIndexes()) {
                 var diskFile = diskFile(settings, replica, diskIndex);
                 var exchangePath = replica.files().checksums(diskIndex);
-                // A primary does not compare with a disk of another size.
+                // A size of zero disables the comparison, because the primary requires equal sizes.
                 long size = allowComparison ? Files.size(diskFile) : 0;
                 offeredDisks.add(new OfferedDisk(diskFile, exchangePath, ChecksumExchangeFile.create(exchangePath, size), size));
                 exporterQmp.exportFile(PairCommand.checksumExportName(diskIndex), exchangePath);
@@ -147,7 +154,8 @@ public final class ChecksumProvider {
         try {
             ticket.await(_ -> {
                 try {
-                    // An older primary asks without waiting.
+                    // A primary that runs an older Belay version sends its request without waiting
+                    // in the queue.
                     if (!Files.exists(firstDisk.exchangePath) || firstDisk.exchangeFile.readRequestId() != 0) {
                         throw new CancellationException();
                     }
@@ -171,7 +179,7 @@ public final class ChecksumProvider {
             }
             while (Await.sleepMillis(hasServedRequest && servedRequestIds[0] == 0 ? IDLE_POLL_MILLIS : POLL_MILLIS)
                     && Files.exists(offeredDisks.getFirst().exchangePath)) {
-                // In order, as the primary waits for them.
+                // Serve the disks in order, because the primary waits for them in order.
                 for (int diskIndex = 0; diskIndex < servedRequestIds.length; diskIndex++) {
                     long requestId = offeredDisks.get(diskIndex).exchangeFile.readRequestId();
                     if (requestId != servedRequestIds[diskIndex]
@@ -193,7 +201,10 @@ public final class ChecksumProvider {
         }
     }
 
-    /** Gives up when the offer ends, or the first disk gets another question. */
+    /**
+     * Computes and publishes a disk's checksums. Aborts if the offer ends or the request is
+     * superseded. The first disk's exchange file always holds the current request ID.
+     */
     private static void respond(OfferedDisk disk, OfferedDisk firstDisk, long requestId) throws IOException {
         long size = Files.size(disk.diskFile);
         DiskChecksums.ProgressListener progressListener =
@@ -225,12 +236,13 @@ public final class ChecksumProvider {
         }
     }
 
-    /** The disks are whole, or nobody will ask. */
+    /** Ends the offer. Call this once the disks are synced or no more requests can arrive. */
     static void endOffer(Replica replica) {
         for (var diskIndex : replica.manifest().spec().mirroredDiskIndexes()) {
             var exchangePath = replica.files().checksums(diskIndex);
             if (Files.exists(exchangePath)) {
-                // Whoever shows it keeps it open, and its bytes are memory.
+                // Truncate to free the memory-backed file, because the exporting process keeps it
+                // open.
                 try (var file = FileChannel.open(exchangePath, StandardOpenOption.WRITE)) {
                     file.truncate(0);
                     Files.deleteIfExists(exchangePath);

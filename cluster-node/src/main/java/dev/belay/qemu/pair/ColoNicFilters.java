@@ -14,9 +14,15 @@ import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** A primary's network cards on their way into lockstep. Blocks. */
+/**
+ * Sets up the QEMU network filters for lockstep (COLO). They copy the primary's incoming packets to
+ * the secondary and compare the two guests' outgoing packets. All methods block.
+ */
 final class ColoNicFilters {
-    /** A day: QEMU connects without waiting only when it may try again, and it must not. */
+    /**
+     * One day, so effectively never. QEMU connects asynchronously only if reconnecting is enabled,
+     * but it must not actually reconnect.
+     */
     private static final long RECONNECT_DELAY_MILLIS = 86_400_000;
 
     private final PairQmp qmp;
@@ -25,8 +31,10 @@ final class ColoNicFilters {
     private final ReplicaFiles files;
 
     /**
-     * By NIC, the first existing filter whose output has to be compared: the rewriter of a former
-     * secondary, or else the one that injects tickets. Output passes the filters last to first.
+     * Maps each NIC to the existing filter before which the new filters are inserted. That is the
+     * TCP rewriter if this QEMU used to be a secondary, and otherwise the {@link HeldIpv6} filter.
+     * Outgoing packets pass through the filters from last to first, so they are compared after that
+     * filter has processed them.
      */
     private final Map<Integer, String> insertBeforeByNic = new HashMap<>();
 
@@ -37,11 +45,11 @@ final class ColoNicFilters {
         this.files = files;
     }
 
-    /** Begins to connect; {@link #disconnectedChardevs} tells how far that is. */
+    /** Starts connecting to the secondary. Poll {@link #disconnectedChardevs} for completion. */
     void connect() throws IOException {
         for (var nic = 0; nic < nicCount; nic++) {
             var ports = peerAddress.nics().get(nic);
-            // What was lost between two connections would be missed by nobody.
+            // The long delay prevents a reconnect, which would lose packets without any error.
             addChardev(
                     "mirror0-" + nic,
                     clientBackend(inetAddress(ports.mirror())).put("reconnect-ms", RECONNECT_DELAY_MILLIS));
@@ -53,7 +61,7 @@ final class ColoNicFilters {
         }
     }
 
-    /** What does nothing until {@link #activate}. */
+    /** Adds in advance the objects that do not affect traffic until {@link #activate} is called. */
     void prepare() {
         for (var nic = 0; nic < nicCount; nic++) {
             if (qmp.hasObject(PairCommand.rewriterId(nic))) {
@@ -69,7 +77,7 @@ final class ColoNicFilters {
                         compareCommand(nic)));
     }
 
-    /** From here on nothing gets out that the secondary would not say too. */
+    /** Activates the filters. Output is then released only if it matches the secondary's. */
     void activate() {
         runForEachNic(nic ->
                 Stream.of(
@@ -81,7 +89,7 @@ final class ColoNicFilters {
         qmp.runAll(IntStream.range(0, nicCount).boxed().flatMap(commandsForNic::apply));
     }
 
-    /** Those that do not lead to the secondary yet, or no more. */
+    /** Describes the character devices that are not currently connected to the secondary. */
     List<String> disconnectedChardevs() {
         var chardevs = qmp.chardevs();
         return IntStream.range(0, nicCount)

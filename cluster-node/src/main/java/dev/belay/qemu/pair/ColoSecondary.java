@@ -12,7 +12,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.ArrayList;
 
-/** The second of a pair, which waits for its primary. Blocks. */
+/** Opens the ports on which a lockstep secondary waits for its primary. All methods block. */
 public final class ColoSecondary {
     private static final int MAX_PORT_ATTEMPTS = 5;
 
@@ -48,7 +48,7 @@ public final class ColoSecondary {
         return new PairAddress(host, Integer.parseInt(migrationPort.asText()), nbdPort, ports);
     }
 
-    /** From {@code disconnected:tcp:127.0.0.1:4711,server=on}. */
+    /** Parses the port from a string such as {@code disconnected:tcp:127.0.0.1:4711,server=on}. */
     static int parsePort(String chardev) {
         var address = chardev.split(",", 2)[0];
         var digits = address.substring(address.lastIndexOf(':') + 1);
@@ -60,7 +60,10 @@ public final class ColoSecondary {
         return Integer.parseInt(digits);
     }
 
-    /** QEMU does not tell which port it chose, so we choose; somebody may be quicker. */
+    /**
+     * Exports the disks and returns the port. QEMU cannot report an automatically assigned port, so
+     * this method picks a free port itself, and retries if another process takes the port first.
+     */
     private int startNbdServer(PairQmp qmp, String host) {
         for (var attempt = 1; ; attempt++) {
             var port = findFreePort(host);

@@ -5,10 +5,10 @@ import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 
 /**
- * The blocks that a copy needs as they were when it began, while the guest writes over them. If one
- * of them could not be copied in time, QEMU (11.1) lets later writes pass without copying what they
- * replace, and its job still ends without an error: old blocks are then where new ones should be.
- * Only who reads what was kept hears of it. Blocks.
+ * Checks that a backup job's copy-before-write snapshot is intact. The job copies each block before
+ * the guest overwrites it. If such a copy fails, QEMU (11.1) lets later writes pass without
+ * copying, yet the job ends without an error, leaving stale blocks on the target. The failure is
+ * visible only by reading the snapshot. All methods block.
  */
 final class CopyBeforeWriteProbe {
     private static final String PROBE_NODE = "probe";
@@ -19,14 +19,15 @@ final class CopyBeforeWriteProbe {
     private final String filterNode;
 
     /**
-     * @param filterNode the node by which the job keeps them; it is there until the job is finalized
+     * Creates a probe for one job.
+     * @param filterNode the job's copy-before-write node, which exists until the job is finalized
      */
     CopyBeforeWriteProbe(PairQmp qmp, String filterNode) {
         this.qmp = qmp;
         this.filterNode = filterNode;
     }
 
-    /** Whether this QEMU can be asked. One that was built without the format cannot. */
+    /** Returns whether QEMU was built with the image format that the probe needs. */
     static boolean isSupported(PairQmp qmp) {
         var image = imageOptions();
         image.putObject("file").put("driver", "null-co").put("read-zeroes", true);
@@ -41,8 +42,9 @@ final class CopyBeforeWriteProbe {
     }
 
     /**
-     * To open a disk as an image means to read its first bytes. This format names no other files,
-     * whatever a guest may have written there.
+     * Tests whether the snapshot is readable by trying to open it as a Bochs image, which makes
+     * QEMU read its first bytes. That format cannot refer to other files, so opening
+     * guest-controlled data is safe.
      */
     boolean isSnapshotIntact() {
         var image = imageOptions();
@@ -53,7 +55,7 @@ final class CopyBeforeWriteProbe {
         return isReadable(qmp, image);
     }
 
-    /** Whether the first bytes can be read; what they are makes no difference. */
+    /** Returns whether the image's first bytes can be read, regardless of their content. */
     private static boolean isReadable(PairQmp qmp, ObjectNode image) {
         try {
             qmp.run("blockdev-add", image);

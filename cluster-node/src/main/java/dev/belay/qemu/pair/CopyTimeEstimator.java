@@ -7,9 +7,12 @@ import java.util.Deque;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** How long a copy will still take, by what it did in the last seconds. Any thread. */
+/**
+ * Estimates how much longer a data transfer will take, based on its recent throughput. This class
+ * is thread-safe.
+ */
 public final class CopyTimeEstimator {
-    /** Long enough for a pace, short enough to notice that what comes now is slower. */
+    /** Long enough for a stable rate, and short enough to reflect a slowdown. */
     private static final Duration WINDOW = Duration.ofSeconds(20);
 
     private static final Duration MIN_WINDOW = Duration.ofSeconds(2);
@@ -32,14 +35,15 @@ public final class CopyTimeEstimator {
     }
 
     /**
-     * @param copiedBytes bytes, of this part of it
-     * @param remainingBytes bytes, of all of it
-     * @param now on a clock that never jumps
+     * Records progress and updates the estimate.
+     * @param copiedBytes the bytes copied in the current stage
+     * @param remainingBytes the bytes left in all stages
+     * @param now the time on a monotonic clock
      */
     synchronized void recordProgress(long copiedBytes, long remainingBytes, Duration now) {
         report(TransferProgress.of(copiedBytes, copiedBytes + remainingBytes));
         if (!samples.isEmpty() && copiedBytes < samples.getLast().copiedBytes()) {
-            // The next part: as fast as the one before until that is known.
+            // A new stage has started. Keep the previous estimate until there are enough samples.
             samples.clear();
         }
         if (samples.isEmpty() || now.minus(samples.getLast().time()).compareTo(SAMPLE_INTERVAL) >= 0) {
@@ -77,7 +81,7 @@ public final class CopyTimeEstimator {
         return progress;
     }
 
-    /** Empty: not known yet, or it stands still. */
+    /** Returns the estimate, or empty if there are too few samples or the copy has stalled. */
     public Optional<Duration> remainingTime() {
         return remainingTime;
     }

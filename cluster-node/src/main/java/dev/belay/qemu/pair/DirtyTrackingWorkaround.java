@@ -10,53 +10,64 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Has an emulated guest's writes noticed again, every one of them. When QEMU (up to 11.1) looks at
- * what was written since its last look, it only then has its processors report the next write to
- * each page when one of those pages was not known to be sent yet (physical_memory_sync_dirty_bitmap
- * in migration/ram.c). The last look of a migration often finds none; an ordinary migration ends
- * there, and a primary goes on. What it then writes to those pages, until it next changes its
- * address space, would be missing on the other side: a kernel of two moments.
+ * Works around a bug in QEMU 11.1 and earlier that loses track of an emulated guest's memory
+ * writes. When QEMU syncs its dirty bitmap, it re-arms write tracking only if it finds a newly
+ * dirty page (physical_memory_sync_dirty_bitmap in migration/ram.c). The last sync of a migration
+ * often finds no such page. That is harmless in a normal migration, but in lockstep the source
+ * guest keeps running. Until it next switches address spaces, its writes to the affected pages
+ * would be missing from the secondary's memory.
  *
- * <p>A processor forgets what it may write unreported when the map of its memory changes. While the
- * guest is paused, a window of the BIOS is switched from memory to nothing, and back. With KVM
- * nothing is done: there the kernel reports.
+ * <p>A virtual CPU re-arms tracking whenever the memory map changes. While the guest is paused,
+ * this class therefore changes the mapping of a BIOS memory window and changes it back. KVM is
+ * unaffected, because the kernel tracks writes.
  */
 final class DirtyTrackingWorkaround {
     private static final Logger log = LoggerFactory.getLogger(DirtyTrackingWorkaround.class);
 
-    /** Selects a register of the PCI bus; what comes next reads or writes it at DATA. */
+    /**
+     * The I/O port for selecting a PCI register. The register is then accessed through {@link
+     * #PCI_CONFIG_DATA}.
+     */
     private static final int PCI_CONFIG_ADDRESS = 0xcf8;
 
     private static final int PCI_CONFIG_DATA = 0xcfc;
     private static final long HOST_BRIDGE = 0x8000_0000L;
 
-    /** Of the chipsets that QEMU has: which of the host bridge's registers maps such a window. */
+    /**
+     * Maps the PCI ID of each QEMU chipset to the host bridge register that controls a BIOS window.
+     */
     private static final Map<Long, Integer> BIOS_WINDOW_REGISTERS =
             Map.of(0x1237_8086L, 0x5d, 0x29c0_8086L, 0x95);
 
-    /** Of both windows in that register: that reads go to memory. */
+    /**
+     * Each register controls two windows. These bits select whether each window is read from RAM.
+     */
     private static final long READ_ENABLE_BITS = 0x11;
 
     private final PairQmp qmp;
 
-    /** For all that is known. */
+    /** Assumed to be true until {@link #detectEmulation} has run. */
     private boolean emulated = true;
 
     DirtyTrackingWorkaround(PairQmp qmp) {
         this.qmp = qmp;
     }
 
-    /** Spares the pause that, while the guest runs. */
+    /** Checks for emulation. Call this while the guest still runs, to keep its pause short. */
     void detectEmulation() {
         emulated = !qmp.run("query-accelerators").path("enabled").asText().equals("kvm");
     }
 
-    /** The guest must be paused, and stays so. Blocks. */
+    /**
+     * Re-arms write tracking for all pages. The guest must be paused, and stays paused. This method
+     * blocks.
+     */
     void rearmTracking() {
         if (!emulated) {
             return;
         }
-        // The guest may have been about to use what it had selected.
+        // Preserve the guest's register selection, because the guest may have been paused between
+        // selecting a register and accessing it.
         var savedAddress = parseNumber(runMonitorCommands(portReadCommand('w', PCI_CONFIG_ADDRESS)));
         try {
             var register =
@@ -94,7 +105,7 @@ final class DirtyTrackingWorkaround {
         }
     }
 
-    /** Takes all of these lines, whatever comes of one, and returns what is said to the last. */
+    /** Runs all commands, even if some fail, and returns the reply to the last command. */
     private String runMonitorCommands(String... lines) {
         var replies =
                 qmp

@@ -7,8 +7,8 @@ import java.nio.file.Path;
 import java.util.BitSet;
 
 /**
- * Where a disk holds data. Its holes are copied in no time, so that only the data tells how far a
- * copy is, and how long it will still take. What a guest writes since counts for nothing here.
+ * A snapshot of which chunks of a disk contain data. Holes are copied almost instantly, so progress
+ * and time estimates count only data. Later guest writes are not reflected.
  */
 final class DiskAllocation {
     private final long chunkSize;
@@ -19,7 +19,10 @@ final class DiskAllocation {
         this.dataChunks = dataChunks;
     }
 
-    /** Blocks. A disk whose holes nobody tells counts as full. */
+    /**
+     * Scans the file. If holes cannot be detected, the whole file counts as data. This method
+     * blocks.
+     */
     static DiskAllocation of(Path diskFile, Runnable checkAborted) {
         long size = diskFile.toFile().length();
         long chunkSize = DiskChecksums.chunkSize(size);
@@ -32,7 +35,7 @@ final class DiskAllocation {
         }
     }
 
-    /** Bytes of data in the first part of the disk, which is so long. */
+    /** Returns the number of data bytes before the given offset. */
     long bytesBefore(long offset) {
         int fullChunks = Math.toIntExact(offset / chunkSize);
         return dataChunks.get(0, fullChunks).cardinality() * chunkSize

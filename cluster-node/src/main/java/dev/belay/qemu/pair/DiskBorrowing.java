@@ -13,12 +13,15 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A primary's guest leaves its own disks, which the journal has outdated, and goes on over its
- * mirror's. What it wrote in vain is kept meanwhile, and written there. Only the fast path waits
- * for its own disks, which may never answer again. Blocks.
+ * Switches a guest to the disk copies on its mirror server ("borrowing") after the cluster has
+ * marked the local disks outdated. QEMU keeps the failed writes and retries them on the mirror.
+ *
+ * <p>The local disks may never respond again, so the switch normally does not wait for them. The
+ * exception is the <em>fast path</em>, a mode in which QEMU opens the disk files directly instead
+ * of over NBD. All methods block.
  */
 final class DiskBorrowing {
-    /** A stall that ends sooner costs a guest on the fast path no restart. */
+    /** A guest on the fast path is restarted if its local disk stalls for longer than this. */
     private static final Duration STUCK_TIMEOUT = Duration.ofSeconds(15);
 
     private final Replica replica;
@@ -39,15 +42,17 @@ final class DiskBorrowing {
         this.diskIndexes = manifest.spec().mirroredDiskIndexes();
     }
 
-    /** May be repeated after any failure in between. */
+    /** Performs the switch. This method can be retried after a failure. */
     void run(DiskCopyFiles diskCopies) throws IOException {
         boolean usesFastPath = manifest.spec().usesFastPath();
-        // A restarted node may still be connecting, or cannot because QEMU is stuck.
+        // If this process has just restarted, it may still be connecting to QEMU, or be unable to
+        // connect because QEMU is stuck.
         boolean _ = Await.until(STUCK_TIMEOUT, () -> !usesFastPath || replica.qmp() != null);
         try {
             switchDisks();
         } catch (QmpException e) {
-            // Unlike a connection, a request to a file cannot be canceled.
+            // Unlike an NBD request, a file request cannot be canceled, so a hung local disk leaves
+            // QEMU stuck.
             if (usesFastPath
                     && e.kind() != QmpException.Kind.REFUSED
                     && replica.isRunning()
@@ -60,7 +65,8 @@ final class DiskBorrowing {
     }
 
     private void switchDisks() throws IOException {
-        // What it waits for there fails, and pauses it; one that does not write now is paused here.
+        // Closing the connections makes pending local writes fail, which pauses the guest. An idle
+        // guest needs the explicit "stop" command.
         qmp.yank(instance -> isLocalNode(instance.path("node-name").asText()));
         qmp.run("stop");
         for (var diskIndex : diskIndexes) {

@@ -16,20 +16,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds where the other server's copies of the disks differ from these, when nobody knows how old
- * they are. Blocks.
+ * Finds the blocks in which the peer's disk copies differ from the local copies. This is needed
+ * when there is no record of which writes the peer has missed. All methods block.
  *
- * <p>First a bitmap begins to note what the guest writes. Only then this server's disks are read,
- * while nobody writes to the other one's. So what is neither noted nor differs is the same on both,
- * and the bitmap has all that must be copied.
+ * <p>A bitmap starts tracking the guest's writes before the local disks are read, and the peer's
+ * copies do not change during the comparison. The differing blocks are then added to that bitmap,
+ * so it covers everything that must be copied.
  */
 final class DiskComparison {
     private static final Logger log = LoggerFactory.getLogger(DiskComparison.class);
 
-    /** Each is a command, for which QEMU's main loop needs a millisecond. */
+    /** Each range needs a command, which occupies QEMU's main loop for a millisecond. */
     private static final int MAX_RANGES = 1000;
 
-    /** Less than QEMU takes at a time. */
+    /** Stays below QEMU's maximum request size. */
     private static final long MAX_WRITE_BYTES = 1L << 30;
 
     private final QemuSettings settings;
@@ -54,8 +54,8 @@ final class DiskComparison {
     }
 
     /**
-     * False: all has to be copied. Otherwise {@link PairCommand#diffBitmapName} of each leg says what, and
-     * notes what is written from here on.
+     * Compares the disks, and returns false if a full sync is needed. Otherwise, each local copy's
+     * {@link PairCommand#diffBitmapName} bitmap marks the blocks to copy and keeps tracking writes.
      */
     boolean run(PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
         try {
@@ -70,7 +70,7 @@ final class DiskComparison {
                 return false;
             }
             diskIndexes.forEach(diskIndex -> qmp.addBitmap(localNodeName(diskIndex), bitmap));
-            // Copying what differs is the other half.
+            // Copying the differences accounts for the other 50% of the progress.
             checksums.findDifferences(progress, 50, checkAborted)
                     .forEach((diskIndex, chunks) -> markDirty(diskIndex, localNodeName(diskIndex), chunks, checkAborted));
             log.info("{} has compared its disks with those on {}", manifest.runRight(), peerAddress.host());
@@ -83,7 +83,10 @@ final class DiskComparison {
         }
     }
 
-    /** Only if the guest writes to this server's own copy do file and bitmap hold everything. */
+    /**
+     * Returns whether the guest writes directly to the local copy. Otherwise the file and its
+     * bitmap would miss writes.
+     */
     private boolean writesToLocalCopy(int diskIndex) {
         return manifest.spec().disks().get(diskIndex).kind() == DiskKind.MIRRORED
                 && qmp.nodes().getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(localNodeName(diskIndex));
@@ -94,7 +97,8 @@ final class DiskComparison {
     }
 
     /**
-     * Sets bits in a node's {@link PairCommand#diffBitmapName}. QMP cannot, but writes to a null disk can.
+     * Marks chunks in a node's {@link PairCommand#diffBitmapName} bitmap. QMP cannot set bits
+     * directly, so this method writes to a null disk and merges that disk's bitmap.
      */
     void markDirty(int diskIndex, String node, ChunkSet chunks, Runnable checkAborted) {
         var scratch = PairCommand.scratchNodeName(diskIndex, peerEpoch);
@@ -117,7 +121,7 @@ final class DiskComparison {
                 }
                 expectedBytes += range.length();
             }
-            // QEMU tells its own log alone what becomes of such a write.
+            // QEMU reports the result of these writes only in its log, so verify the bitmap.
             long markedBytes = qmp.dirtyBytes(scratch).getOrDefault(bitmap, 0L);
             if (markedBytes < expectedBytes) {
                 throw new HypervisorException(

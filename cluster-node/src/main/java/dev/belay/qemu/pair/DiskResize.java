@@ -18,10 +18,11 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
- * Grows the disks of a guest that runs alone. Blocks, and may be repeated after a failure anywhere.
+ * Grows the disks of a running guest. The disks must not currently be replicated to another server.
+ * The operation blocks, and can be retried after a failure.
  *
- * <p>An NBD export cannot change its size. So the guest moves to a second export of the same file,
- * the usual one is recreated, and the guest moves back. It always has its real disk, and is never
+ * <p>An NBD export cannot be resized, so the guest switches to a temporary export of the same file
+ * while the regular export is recreated. The guest uses the same file throughout and is never
  * paused (safety.md 30).
  */
 public final class DiskResize {
@@ -79,7 +80,7 @@ public final class DiskResize {
             throw new HypervisorException(
                     "Disk '%s' is still being switched over.".formatted(disk.name()), false);
         }
-        // The disk has this size already; the command tells the guest.
+        // The disk already has this size; the command only notifies the guest.
         qmp.run(
                 "block_resize",
                 QmpClient.arguments()

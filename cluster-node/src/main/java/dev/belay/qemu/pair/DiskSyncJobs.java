@@ -28,13 +28,18 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Copies of a running primary's disks to the other server, while the guest goes on writing. Blocks.
+ * Runs the QEMU block jobs that copy a running guest's disks from this server to a peer server. In
+ * this class, "node" always means a QEMU block node.
+ *
+ * <p>Each disk has a <em>mirror job</em>, which forwards new writes and, in a full sync, also
+ * copies the existing data. If the peer has a usable older copy, a <em>resync job</em> copies only
+ * the changed blocks instead. All methods block.
  */
 final class DiskSyncJobs {
     private static final long POLL_MILLIS = 30;
     private static final Duration JOB_END_TIMEOUT = Duration.ofSeconds(10);
 
-    /** How the other server's disk is reached. */
+    /** Creates the definition of a block node that connects to one of the peer's disks. */
     interface TargetNodeFactory {
         ObjectNode create(int diskIndex, String name);
     }
@@ -48,26 +53,29 @@ final class DiskSyncJobs {
     private final TargetNodeFactory targetNodeFactory;
     private final DiskComparison comparison;
 
-    /** The bitmap of each leg that says what has to be copied; empty: all. */
+    /**
+     * The name of the bitmap that marks the blocks to copy on each disk, or empty for a full sync.
+     */
     private Optional<String> resyncBitmap = Optional.empty();
 
     private boolean wasCompared;
 
-    /** By their legs, as {@link #start} left them: nobody else adds any. */
+    /** The bitmaps of each local node as of {@link #start}. No bitmaps are added later. */
     private final Map<String, List<String>> bitmapsByNode = new HashMap<>();
 
-    /** The data of each disk that is copied whole, by the disk's number. */
+    /** The allocation of each disk that is copied in full, by disk index. */
     private final Map<Integer, DiskAllocation> allocationByDisk = new HashMap<>();
 
     /**
-     * The disks of which what has changed is being copied: until that is over it must be there to
-     * say so.
+     * The disks whose changed blocks are being copied. A missing resync job for such a disk is an
+     * error.
      */
     private List<Integer> resyncingDisks = List.of();
 
     /**
-     * @param diskIndexes by their numbers in the spec
-     * @param targetNodeName of the node on which the copying goes on until {@link #finish}, and which stays
+     * Creates an instance without starting any job.
+     * @param targetNodeName maps a disk index to the name of the node that receives the copy.
+     * {@link #finish} does not delete that node.
      */
     DiskSyncJobs(
             QemuSettings settings,
@@ -88,14 +96,13 @@ final class DiskSyncJobs {
     }
 
     /**
-     * Each disk's own second node and its target are there, and the copying goes on.
-     *
-     * @param peerAddress where the other server's disks are, and what is known of them
+     * Adds the required block nodes and starts the jobs.
+     * @param peerAddress the location of the peer's disks, and the epoch of their contents if known
      */
     void start(PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
         PeerReachability.check(peerAddress);
-        // Copying parts of a disk rests on blocks that are kept meanwhile.
-        // Before 10.1, a failure to keep one fails the guest's write.
+        // A partial resync relies on copy-before-write. Before QEMU 10.1, the guest's write fails
+        // if the old block cannot be copied to the peer.
         boolean canResyncPartially = qmp.isVersionAtLeast(10, 1) && CopyBeforeWriteProbe.isSupported(qmp);
         var files =
                 ReplicaFiles.of(settings.runDir(), manifest.runRight().vm(), manifest.runRight().epoch());
@@ -114,12 +121,13 @@ final class DiskSyncJobs {
         if (resyncBitmap.isEmpty() && canResyncPartially) {
             wasCompared = comparison.run(peerAddress, progress, checkAborted);
             resyncBitmap = wasCompared ? Optional.of(PairCommand.diffBitmapName(peerEpoch)) : Optional.empty();
-            // That may have taken long.
+            // The comparison may have taken a long time.
             PeerReachability.check(peerAddress);
         }
         localNodeNames().forEach(localNode -> bitmapsByNode.put(localNode, qmp.bitmaps(localNode)));
-        // QEMU does not repeat a write to UEFI's flash that failed, so a bitmap may have missed it.
-        // The TPM's disk is also written while the guest is paused. Both are tiny.
+        // Internal disks (UEFI flash and TPM state) are tiny and always copied in full, because a
+        // bitmap may have missed a write. QEMU does not retry a failed write to the UEFI flash, and
+        // the TPM's disk is written even while the guest is paused.
         resyncingDisks =
                 diskIndexes.stream()
                         .filter(diskIndex ->
@@ -143,7 +151,7 @@ final class DiskSyncJobs {
                         false);
             }
             var disk = manifest.spec().disks().get(diskIndex);
-            // An ephemeral disk's file has other places than the disk.
+            // Offsets in an ephemeral disk's file do not correspond to disk offsets.
             if (!resyncingDisks.contains(diskIndex) && disk.kind() == DiskKind.MIRRORED) {
                 allocationByDisk.put(
                         diskIndex,
@@ -174,8 +182,8 @@ final class DiskSyncJobs {
     }
 
     /**
-     * Every write waits for the copy, or a guest that writes much would never be copied. A failed
-     * one stays, see {@link PrimaryDetacher}.
+     * Starts a mirror job. It uses write-blocking mode, because it would otherwise never catch up
+     * with a write-heavy guest. A failed job stays until {@link PrimaryDetacher} cancels it.
      */
     private void startMirrorJob(int diskIndex) {
         qmp.run(
@@ -192,8 +200,9 @@ final class DiskSyncJobs {
     }
 
     /**
-     * Below the mirror, so that what is written meanwhile comes later there, too. The bitmap stays
-     * as it is, and grows: if this breaks off, nothing that it noted is forgotten.
+     * Starts copying the blocks marked in the bitmap. The job sits below the mirror job in the
+     * block graph, so that newer guest writes reach the peer after the old data. The bitmap is
+     * never cleared, so an aborted resync loses no information.
      */
     private void startResyncJob(int diskIndex, String bitmap) {
         qmp.run("blockdev-add", targetNodeFactory.create(diskIndex, PairCommand.resyncNodeName(diskIndex, peerEpoch)));
@@ -207,18 +216,17 @@ final class DiskSyncJobs {
                         .put("bitmap", bitmap)
                         .put("bitmap-mode", "never")
                         .put("on-target-error", "report")
-                        // Else a target that fails would fail what the guest writes.
+                        // Otherwise a target failure would fail the guest's write.
                         .put("on-cbw-error", "break-snapshot")
                         .put("filter-node-name", PairCommand.copyBeforeWriteNodeName(diskIndex, peerEpoch))
-                        // It stands until it is known whether the copy is whole.
+                        // Keep the job until the copy has been confirmed as complete.
                         .put("auto-finalize", false)
                         .put("auto-dismiss", false));
     }
 
     /**
-     * From now on every write reaches both, and what was there before has.
-     *
-     * @return what was done, in words
+     * Waits until the existing data has been copied and every new write reaches both servers.
+     * @return a user-facing summary of the work done
      */
     String awaitReady(SyncProgressTracker progress, Runnable checkAborted) {
         progress.reportPercent(0);
@@ -229,7 +237,7 @@ final class DiskSyncJobs {
             var status = check();
             if (status.ready) {
                 finishResyncJobs();
-                // The mirror has to have lived as long as that.
+                // Verify that no mirror job failed while the resync jobs were finishing.
                 check();
                 progress.reportPercent(100);
                 return summarize(status);
@@ -244,10 +252,10 @@ final class DiskSyncJobs {
     }
 
     /**
-     * How far the copies are.
-     *
-     * @param position bytes from the beginning of each disk, holes too
-     * @param isScanningForHoles whether a job is still searching for holes, which shows no progress
+     * The combined progress of the jobs.
+     * @param position the sum of the jobs' byte offsets, including holes
+     * @param isScanningForHoles whether a job is still scanning its disk for holes. QEMU reports no
+     * progress during that scan.
      */
     record SyncStatus(long position, long copiedBytes, long totalBytes, boolean ready, boolean isScanningForHoles) {
         int percent() {
@@ -265,7 +273,7 @@ final class DiskSyncJobs {
                 .formatted(status.copiedBytes / 1024);
     }
 
-    /** Fails when any of the copies has broken off. */
+    /** Returns the current progress, or throws if any job has failed. */
     SyncStatus check() {
         var jobs = qmp.jobs();
         var position = 0L;
@@ -337,7 +345,7 @@ final class DiskSyncJobs {
         return checkedJob;
     }
 
-    /** It may have ended as it should. */
+    /** Returns the job if it exists and has not failed. The job may have concluded normally. */
     private static JsonNode requireNoError(@Nullable JsonNode job, int diskIndex) {
         var error = error(job);
         if (job == null || !error.isEmpty()) {
@@ -346,7 +354,7 @@ final class DiskSyncJobs {
         return job;
     }
 
-    /** Empty when there was none so far. */
+    /** Returns the job's error, or an empty string if there is none. */
     private static String error(@Nullable JsonNode job) {
         if (job == null) {
             return "the block job no longer exists";
@@ -367,8 +375,9 @@ final class DiskSyncJobs {
     }
 
     /**
-     * Before the guest writes by the quorum: what it writes there no bitmap sees, so that one that
-     * was left would lack it.
+     * Removes the local nodes' bitmaps. Call this before switching the guest to the quorum node,
+     * which writes to both servers. Its writes bypass these bitmaps and would leave them
+     * incomplete.
      */
     void removeBitmaps() {
         qmp.runAll(
@@ -379,7 +388,10 @@ final class DiskSyncJobs {
                         .map(bitmap -> new Command("block-dirty-bitmap-remove", bitmap)));
     }
 
-    /** One that is ready and is cancelled ends when it has copied every byte. */
+    /**
+     * Completes the mirror jobs. In QEMU, canceling a job in the {@code ready} state lets it copy
+     * the remaining data and then end normally.
+     */
     void finish() {
         qmp.runAll(mirrorJobCommands("block-job-cancel", "device"));
         var jobs = new AtomicReference<Map<String, JsonNode>>(Map.of());

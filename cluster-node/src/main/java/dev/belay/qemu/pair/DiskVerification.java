@@ -23,20 +23,23 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 
 /**
- * Compares both copies of a running VM's disks. Blocks.
+ * Compares a running VM's local disks with their copies on the peer server. All methods block.
  *
- * <p>Hashes also differ where the guest wrote meanwhile, so those chunks are read from both
- * servers. A sector really differs if it stays unequal and unchanged while the writes in flight
- * complete.
+ * <p>The comparison starts with checksums. A checksum mismatch may be caused by a concurrent guest
+ * write, so each mismatched chunk is then read from both servers. A sector counts as different only
+ * if its two copies are unequal and neither copy changes when the writes in flight complete.
  */
 public final class DiskVerification {
     private static final int SECTOR_BYTES = 512;
     private static final int READ_BYTES = 1 << 20;
 
-    /** More than one, because a guest may toggle a sector between two values. */
+    /** A single reread is not enough, because a guest may toggle a sector between two values. */
     private static final int MAX_REREADS = 8;
 
-    /** After so many damaged steps, the remaining suspects are resynced without being counted. */
+    /**
+     * Counting stops after this many reads have found differences. A resync still covers all
+     * suspect chunks.
+     */
     private static final int MAX_DIFFERING_READS = 100;
 
     private static final int CHECKSUM_PHASE_PERCENT = 90;
@@ -54,7 +57,7 @@ public final class DiskVerification {
         this.isCanceled = isCanceled;
     }
 
-    /** Returns how many bytes differ at least, by the disk's name. */
+    /** Returns a lower bound for the number of differing bytes, by disk name. */
     public Map<String, Long> compare(BulkQueue queue, ProgressStream listener) throws IOException {
         var percent = new AtomicInteger();
         var estimator =
@@ -134,7 +137,7 @@ public final class DiskVerification {
         try {
             peerData = peer.read(offset, length);
         } catch (NbdClient.DiskError _) {
-            // An unreadable sector, which a rewrite may fix.
+            // Count an unreadable sector as different, because a rewrite may fix it.
             return 1;
         }
         var sectors = unequalSectors(localData, peerData);
@@ -159,8 +162,8 @@ public final class DiskVerification {
     }
 
     /**
-     * Reports the peer as lost, because a copy that differs is not valid (safety.md 2). The resync
-     * that follows includes the differences. Call it in the VM's turn.
+     * Reports the peer as lost, because a copy that differs is not valid (safety.md 2). The
+     * subsequent resync repairs the differences. Must run on the VM's work queue.
      */
     public void markPeerOutdated() {
         markDifferences();
@@ -168,8 +171,8 @@ public final class DiskVerification {
     }
 
     /**
-     * Makes the next resync or live migration copy the differences, so that the guest's data does
-     * not change while it runs. Call it in the VM's turn.
+     * Records the differences so that the next resync or live migration copies them. Otherwise, a
+     * guest that migrates to the peer would see its data change. Must run on the VM's work queue.
      */
     public void recordDifferences() throws IOException {
         markDifferences();
@@ -189,7 +192,9 @@ public final class DiskVerification {
         });
     }
 
-    /** Whether the last verification of this primary found differences that are not repaired. */
+    /**
+     * Returns whether the primary's last verification found differences that are still unrepaired.
+     */
     public static boolean hasDifferences(PairMember member) {
         return member.writesToBothCopies() && Files.exists(markerFile(member));
     }

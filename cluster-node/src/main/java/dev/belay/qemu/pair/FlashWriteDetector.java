@@ -6,16 +6,16 @@ import dev.belay.replica.HypervisorException;
 import java.util.Optional;
 
 /**
- * Sees whether UEFI writes a variable while the guest's memory is copied. QEMU does not copy its
- * flash memory again after such a write, and the other server would put the older bytes on the
- * disk: a VM with such a gap in its variables may never boot again. Blocks.
+ * Detects whether UEFI writes a variable while the guest's memory is being copied. QEMU does not
+ * resend the flash memory after such a write, so the target server would store stale bytes on disk,
+ * and the VM might never boot again. All methods block.
  */
 final class FlashWriteDetector {
     private static final String BITMAP = "flash-written";
 
     private final PairQmp qmp;
 
-    /** Empty: the VM has no such flash memory. */
+    /** Empty if the VM has no UEFI flash. */
     private final Optional<String> flashNode;
 
     FlashWriteDetector(PairQmp qmp, VmSpec spec) {
@@ -23,7 +23,10 @@ final class FlashWriteDetector {
         this.flashNode = spec.flashDiskIndex().map(QemuCommand::topNodeName);
     }
 
-    /** Call this before the first page is sent. A move that was given up has left its bitmap. */
+    /**
+     * Starts tracking, clearing any bitmap left by an aborted migration. Call this before the first
+     * page is sent.
+     */
     void start() {
         flashNode.ifPresent(flash -> {
             qmp.addBitmap(flash, BITMAP);
@@ -31,7 +34,7 @@ final class FlashWriteDetector {
         });
     }
 
-    /** Call this when the guest is paused for the last step. */
+    /** Throws if the flash was written. Call this once the guest is paused for the switchover. */
     void throwIfWritten() {
         if (flashNode.filter(flash -> qmp.dirtyBytes(flash).getOrDefault(BITMAP, 0L) > 0).isPresent()) {
             throw new HypervisorException(

@@ -16,14 +16,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells a power cut on a mirror or secondary from a rollback to a snapshot (safety.md 28).
+ * Detects whether the peer's copy of a VM's disks was rolled back, for example to a storage
+ * snapshot (safety.md 28). The peer is a mirror or a lockstep secondary.
  *
- * <p>Before a primary stops tracking flushed writes, it stores a new number next to the peer's
- * disks, and then in its own run directory. A power cut keeps that number, and a rollback lowers
- * it. Blocks.
- *
- * @param files of the primary
- * @param peerEpoch the epoch whose flushes are counted
+ * <p>The primary tracks each write until the peer has flushed it, so that only the tracked writes
+ * must be resent after the peer loses power. That is not enough after a rollback. Each flush
+ * therefore increments a counter, first on the peer and then on the primary, before the primary
+ * stops tracking the flushed writes. A power cut preserves the peer's count, whereas a rollback
+ * lowers it. All methods block.
+ * @param files the primary's files
+ * @param peerEpoch identifies the peer replica whose flushes are counted
  */
 public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
     private static final Logger log = LoggerFactory.getLogger(FlushCounter.class);
@@ -31,15 +33,19 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
     /** The name of the block node and of its export. */
     static final String EXPORT_NAME = "flushes";
 
-    /** One sector, so that a write is atomic: the epoch, then the count. */
+    /** The record holds the epoch and the count. It fills one sector, so that a write is atomic. */
     private static final int RECORD_BYTES = 512;
 
     /**
-     * From this version on, every primary tracks unflushed writes. The file's existence says so.
+     * The first cluster version in which every primary tracks unflushed writes. The counter file is
+     * not created in earlier versions, so its presence proves that such writes are tracked.
      */
     private static final int MIN_CLUSTER_VERSION = 3;
 
-    /** On the peer, before a primary knows of it. The file keeps the count of the last epoch. */
+    /**
+     * Exports the counter over NBD. A mirror or secondary calls this before its address is sent to
+     * a primary. An existing counter file is left unchanged.
+     */
     public static void export(
             QemuSettings settings, Replica replica, PairQmp qmp, int clusterVersion)
             throws IOException {
@@ -52,7 +58,9 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
         }
     }
 
-    /** Call it after a successful flush of the peer's disk. */
+    /**
+     * Increments the count on both servers. Call this after a successful flush of the peer's disk.
+     */
     void increment(PairAddress peerAddress) throws IOException {
         long nextCount = count() + 1;
         try (var export = NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), EXPORT_NAME)) {
@@ -60,16 +68,17 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
             export.flush();
         } catch (NbdClient.UnknownExport e) {
             if (nextCount > 1) {
-                // The stored count would vouch for a copy that was rolled back to it.
+                // If the count stopped advancing, a copy rolled back to this point would appear
+                // current.
                 throw e;
             }
-            // The peer predates the counter, so its disks are compared after a power cut.
+            // The peer runs a version without the counter, so its disks are compared after a power
+            // cut.
             return;
         }
         DurableFile.write(file(), Long.toString(nextCount));
     }
 
-    /** Whether the copy at this address has all writes that the primary no longer tracks. */
     boolean peerHasAllFlushedWrites(PairAddress peerAddress) {
         try {
             long expectedCount = count();

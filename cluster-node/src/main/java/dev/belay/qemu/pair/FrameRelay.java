@@ -17,7 +17,12 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The thread that connects {@link HeldFrames} to a tap and to QEMU. */
+/**
+ * Runs the I/O thread for {@link HeldFrames}, which delays a lockstep primary's IPv6 output until
+ * the next checkpoint. The thread captures frames at the guest's tap, and passes them back to QEMU
+ * once they are safe to send. To detect checkpoints, it also sends <em>tickets</em>: marker packets
+ * that QEMU holds until a checkpoint.
+ */
 final class FrameRelay {
     private static final Logger log = LoggerFactory.getLogger(FrameRelay.class);
     private static final int AF_PACKET = 17;
@@ -28,10 +33,15 @@ final class FrameRelay {
     private static final int SO_RCVBUFFORCE = 33;
     private static final short ALL_PROTOCOLS = Short.reverseBytes((short) 3);
 
-    /** The largest segment with its headers. QEMU's redirector takes no more. */
+    /**
+     * The size of the largest TCP segment plus its headers. QEMU's redirector filter has the same
+     * limit.
+     */
     private static final int MAX_PACKET_BYTES = 65536 + 1024;
 
-    /** QEMU queues 1,024 tickets, and a checkpoint may be 10 s away. */
+    /**
+     * Limits the ticket rate: QEMU queues only 1,024 tickets, and a checkpoint may be 10 s away.
+     */
     private static final Duration TICKET_INTERVAL = Duration.ofMillis(10);
 
     private static final Duration IDLE_POLL_INTERVAL = Duration.ofMillis(100);
@@ -58,7 +68,8 @@ final class FrameRelay {
             tap.attachFilter(HeldFrames.FILTER.stream().mapToLong(Long::longValue).toArray());
             tap.setOption(SOL_PACKET, PACKET_VNET_HDR, intOption(1));
             tap.setOption(SOL_PACKET, PACKET_IGNORE_OUTGOING, intOption(1));
-            // Released frames pass this socket again, and must not crowd out a ticket.
+            // This socket also receives the frames that are passed back to QEMU. They must not fill
+            // the buffer, or a ticket could be lost.
             tap.setOption(SOL_SOCKET, SO_RCVBUFFORCE, intOption(2 * HeldFrames.MAX_BYTES));
             tap.bind(
                     ByteBuffer.allocate(20)
@@ -85,7 +96,7 @@ final class FrameRelay {
         return ByteBuffer.allocate(Integer.BYTES).order(ByteOrder.nativeOrder()).putInt(0, value);
     }
 
-    /** Sends all frames that are still held, and ends the thread. */
+    /** Sends all frames that are still held, and stops the thread. */
     void finish() {
         finishing = true;
         try {
@@ -123,7 +134,8 @@ final class FrameRelay {
         try {
             packet = tap.receive(MAX_PACKET_BYTES).array();
         } catch (IOException _) {
-            // A timeout, or one packet with an offload that the socket cannot describe.
+            // Either the receive timed out, or a packet used an offload type that packet sockets do
+            // not support.
             packet = new byte[0];
         }
         send(frames.accept(packet));

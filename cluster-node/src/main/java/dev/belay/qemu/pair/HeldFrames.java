@@ -9,24 +9,29 @@ import java.util.HexFormat;
 import java.util.List;
 
 /**
- * The IPv6 frames of one NIC that wait for a checkpoint. QEMU would send them at once, so the
- * packet filter drops them and this class keeps a copy. It then sends a ticket into QEMU's
- * comparison: a numbered IPv4 packet, which the secondary never sends. QEMU releases the ticket at
- * the next checkpoint, and with it all earlier frames are safe to send. No clock or event is
- * trusted.
+ * Holds one NIC's outgoing IPv6 frames until the next lockstep checkpoint has copied the guest's
+ * state to the secondary. QEMU would send the frames immediately, so the packet filter drops them
+ * and this class keeps a copy.
  *
- * <p>This class does no I/O. Its input is what a packet socket reads at the tap, and its output
- * goes into a filter-redirector. Not thread-safe.
+ * <p>To detect a checkpoint without relying on clocks or events, this class injects a
+ * <em>ticket</em>, a numbered IPv4 packet, into the primary's output. The secondary sends no
+ * matching packet, so QEMU holds the ticket until the next checkpoint. When the ticket arrives at
+ * the tap, all earlier frames are safe to send.
+ *
+ * <p>This class does no I/O and is not thread-safe. Its input comes from a packet socket on the
+ * tap, and its output goes to a QEMU filter-redirector.
  */
 final class HeldFrames {
     static final int MAX_BYTES = 4 << 20;
 
-    /** The virtio header that a packet socket adds, which keeps offloaded segments intact. */
+    /**
+     * The length of the virtio header that a packet socket adds to keep offloaded segments intact.
+     */
     static final int SOCKET_HEADER_BYTES = 10;
 
     /**
-     * Passes IPv6, probes (EtherType 0) and tickets (source 03:00:…), as classic BPF. It first
-     * rejects frames with a VLAN tag, which the socket would strip.
+     * A classic BPF program that accepts IPv6, probes (EtherType 0) and tickets (source 03:00:…).
+     * It rejects VLAN-tagged frames, because the socket would strip their tag.
      */
     static final List<Long> FILTER =
             List.of(
@@ -40,7 +45,10 @@ final class HeldFrames {
                     bpf(0x06, 0, 0, 1 << 18),
                     bpf(0x06, 0, 0, 0));
 
-    /** From 192.0.2.1 to 192.0.2.2 (RFC 5737), with the experimental protocol 253 (RFC 3692). */
+    /**
+     * The headers of a packet from 192.0.2.1 to 192.0.2.2 (RFC 5737), with the experimental
+     * protocol 253 (RFC 3692).
+     */
     private static final byte[] TICKET_HEADER =
             HexFormat.of()
                     .parseHex(
@@ -55,14 +63,17 @@ final class HeldFrames {
     private static final int PROBE_LENGTH = 96;
     private static final int MAX_HEADER_BYTES = 32;
 
-    /** Each frame also costs this much heap, which matters for a flood of tiny ones. */
+    /** The extra heap used per frame, which matters during a flood of tiny frames. */
     private static final int FRAME_OVERHEAD_BYTES = 128;
 
     private record QueuedFrame(long number, ByteBuffer packet) {}
 
     private final Deque<QueuedFrame> queue = new ArrayDeque<>();
 
-    /** Tickets of an earlier node process may still be in QEMU. */
+    /**
+     * Identifies this instance's tickets, because QEMU may still hold tickets of an earlier node
+     * process.
+     */
     private final long sessionId;
 
     private long lastFrameNumber;
@@ -80,12 +91,15 @@ final class HeldFrames {
         return code | (long) ifTrue << 16 | (long) ifFalse << 24 | value << 32;
     }
 
-    /** Returns zeros, from which the tap strips a header. What arrives tells its length. */
+    /**
+     * Returns an all-zero message. The tap strips QEMU's header from it, so the received length
+     * reveals the header length.
+     */
     static ByteBuffer probe() {
         return message(0, PROBE_LENGTH).rewind();
     }
 
-    /** Takes a packet from the tap, and returns the messages for QEMU that it releases. */
+    /** Processes a packet from the tap, and returns any released frames as messages for QEMU. */
     List<ByteBuffer> accept(byte[] packet) {
         var frame =
                 ByteBuffer.wrap(packet).position(Math.min(SOCKET_HEADER_BYTES, packet.length)).slice();
@@ -99,7 +113,8 @@ final class HeldFrames {
         if (frame.getShort(ETHERTYPE_OFFSET) == 0 && strippedBytes >= 0 && strippedBytes <= MAX_HEADER_BYTES) {
             if (strippedBytes != qemuHeaderBytes && (strippedBytes == 0 || strippedBytes >= SOCKET_HEADER_BYTES)) {
                 qemuHeaderBytes = strippedBytes;
-                // Tickets with the wrong header are lost.
+                // Earlier tickets had the wrong header length and were lost, so a new ticket is
+                // needed.
                 lastTicketedNumber = 0;
             }
         } else if (mustWait(frame) && queuedBytes + packet.length + FRAME_OVERHEAD_BYTES <= MAX_BYTES) {
@@ -150,7 +165,10 @@ final class HeldFrames {
                 .rewind();
     }
 
-    /** Returns the frames up to this number, marked for the packet filter. */
+    /**
+     * Removes and returns the frames up to this number. Each frame is marked so that the packet
+     * filter lets it pass.
+     */
     List<ByteBuffer> release(long maxNumber) {
         var messages = new ArrayList<ByteBuffer>();
         while (qemuHeaderBytes >= 0 && !queue.isEmpty() && queue.getFirst().number() <= maxNumber) {

@@ -12,7 +12,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 
-/** Sets up and removes {@link HeldFrames} for a primary's NICs with {@code ipv6: held}. Blocks. */
+/**
+ * Implements the NIC setting {@code ipv6: held} on a lockstep primary. Lockstep cannot compare the
+ * IPv6 output of its two guests, so this setting delays that output until the next checkpoint. This
+ * class sets up and removes the QEMU filters and relay threads; {@link HeldFrames} explains the
+ * mechanism. All methods block.
+ */
 public final class HeldIpv6 {
     private final Replica replica;
     private final PairQmp qmp;
@@ -33,12 +38,18 @@ public final class HeldIpv6 {
                         .toList();
     }
 
-    /** The name of the filter that injects tickets, and of its chardev. */
+    /**
+     * Returns the ID of the filter that injects frames into QEMU. The filter's chardev has the same
+     * ID.
+     */
     static String filterId(int nic) {
         return "held0-" + nic;
     }
 
-    /** Call before the comparison begins. A restarted node finds the filters in place. */
+    /**
+     * Starts holding IPv6 frames. Call this before output comparison begins. After a node restart,
+     * the existing filters are reused.
+     */
     public synchronized void start() throws IOException {
         if (isStopped) {
             return;
@@ -74,7 +85,10 @@ public final class HeldIpv6 {
         }
     }
 
-    /** Call once the guest runs without a secondary. Sends what is still held. May be repeated. */
+    /**
+     * Stops holding frames and sends the remaining frames. Call this once the guest runs without a
+     * secondary. This method is idempotent.
+     */
     synchronized void stop() {
         isStopped = true;
         if (nicIndexes.isEmpty()) {

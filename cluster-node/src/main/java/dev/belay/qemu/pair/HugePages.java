@@ -21,11 +21,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A secondary's QEMU has the guest's memory twice: what runs, and what the next checkpoint changes.
- * It gives the second back when it takes over. All clients wait for that, and in pages of 4 KiB it
- * takes some 80 ms for each GiB; to fill it takes longer, too. QEMU asks for huge pages for the
- * first alone, so where {@code transparent_hugepage} is not {@code always} we do it for the second,
- * before anything is in it. Best effort: Linux 6.1 and later can.
+ * Converts a lockstep secondary's checkpoint cache to huge pages, so that the secondary takes over
+ * faster when its primary fails. Linux calls this conversion <em>collapsing</em>.
+ *
+ * <p>The secondary's QEMU holds the guest's memory twice: the live copy, and a cache for the next
+ * checkpoint. QEMU frees the cache during a takeover, while all clients wait. With 4 KiB pages,
+ * that takes about 80 ms per GiB, and filling the cache is slower too. QEMU requests huge pages
+ * only for the live copy, so unless {@code transparent_hugepage} is {@code always}, this class
+ * requests them for the cache before it is filled. This is best effort, and needs Linux 6.1 or
+ * later.
  */
 final class HugePages {
     private static final Logger log = LoggerFactory.getLogger(HugePages.class);
@@ -35,7 +39,10 @@ final class HugePages {
     private static final long MIB = 1024 * 1024;
     private static final long HUGE_PAGE_BYTES = 2 * MIB;
 
-    /** At a time: QEMU cannot change its memory's layout meanwhile. */
+    /**
+     * Memory is converted in small chunks, because QEMU cannot change its mappings during a
+     * conversion.
+     */
     private static final long CHUNK_BYTES = 8 * MIB;
 
     private static final long POLL_MILLIS = 10;
@@ -45,7 +52,7 @@ final class HugePages {
     private static final long PROCESS_MADVISE = 440;
     private static final long MADV_COLLAPSE = 25;
 
-    /** {@code 7fd9c3e00000-7fda43e00000 rw-p 00000000 00:00 0}: memory that no file is behind. */
+    /** Matches a line such as {@code 7fd9c3e00000-7fda43e00000 rw-p 00000000 00:00 0}. */
     private static final Pattern ANONYMOUS_MAPPING =
             Pattern.compile("(\\p{XDigit}+)-(\\p{XDigit}+) rw-p 0+ 00:00 0\\s*");
 
@@ -74,9 +81,9 @@ final class HugePages {
     private HugePages() {}
 
     /**
-     * On a thread of its own, from when QEMU begins to get the guest's memory.
-     *
-     * @param memoryMib of the guest
+     * Starts the conversion on a new thread. Call this when QEMU starts receiving the guest's
+     * memory.
+     * @param memoryMib the guest's memory size
      */
     static void collapse(ProcessId qemu, int memoryMib, BooleanSupplier shouldStop) {
         Thread.ofPlatform()
@@ -92,7 +99,7 @@ final class HugePages {
                 return;
             }
             var pendingChunks = List.<Range>of();
-            // QEMU makes room for it a moment later.
+            // QEMU allocates the cache shortly after the migration starts.
             while (pendingChunks.isEmpty()) {
                 if (shouldStop.getAsBoolean() || !Await.sleepMillis(POLL_MILLIS)) {
                     return;
@@ -136,7 +143,10 @@ final class HugePages {
         }
     }
 
-    /** Linux collapses no page of which nothing was ever used. To read is enough. */
+    /**
+     * Reads a byte of each huge page, because Linux does not collapse a range that was never
+     * accessed.
+     */
     private static void touch(FileChannel memory, Range chunk) throws IOException {
         for (long address = chunk.from(); address < chunk.to(); address += HUGE_PAGE_BYTES) {
             memory.read(ByteBuffer.allocate(1), address);
@@ -154,9 +164,9 @@ final class HugePages {
     }
 
     /**
-     * Memory of at least that size for which nobody asks for huge pages.
-     *
-     * @param smaps lines, as in proc_pid_smaps(5)
+     * Returns the anonymous mappings that have at least the given size and are not marked for huge
+     * pages.
+     * @param smaps lines in the format of proc_pid_smaps(5)
      */
     static List<Range> findSmallPageRanges(List<String> smaps, long minBytes) {
         var ranges = new ArrayList<Range>();

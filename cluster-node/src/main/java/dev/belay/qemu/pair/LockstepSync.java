@@ -19,8 +19,10 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The steps of one raise, at the primary. Until the last the guest runs, and only reads its disks
- * from where it did before; {@link PrimaryDetacher#detach} undoes whatever was done. Blocks.
+ * Establishes lockstep by copying the primary's disks and memory to the secondary. In lockstep,
+ * QEMU's COLO runs the same guest on both servers. Until the last step, the guest keeps running and
+ * reads from its local disks. {@link PrimaryDetacher#detach} undoes a partial sync. All methods
+ * block.
  */
 public final class LockstepSync {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
@@ -96,7 +98,10 @@ public final class LockstepSync {
         }
     }
 
-    /** Whatever need not wait until the guest is paused, which its clients notice. */
+    /**
+     * Does as much setup as possible while the guest still runs, to shorten the pause in the last
+     * step.
+     */
     private void prepare() throws IOException {
         heldIpv6.start();
         nicFilters.prepare();
@@ -122,12 +127,15 @@ public final class LockstepSync {
         return new SyncProgressTracker(stage, settings.pairs().stallTimeout(), context, laterStageBytes);
     }
 
-    // --- The last step -------------------------------------------------------------------------
 
-    /** The guest is paused: nothing changes on its disks and nothing comes out of its cards. */
+    /**
+     * Switches to lockstep. The guest is paused, so it neither writes to its disks nor sends
+     * packets.
+     */
     private void enterLockstep() {
         context.reportProgress(SyncStage.LOCKSTEP, 0);
-        // First of all: what clients send until then never reaches the other one.
+        // Activate the filters first, because client packets that arrive before then never reach
+        // the secondary.
         nicFilters.activate();
         diskSync.removeBitmaps();
         diskSync.finish();

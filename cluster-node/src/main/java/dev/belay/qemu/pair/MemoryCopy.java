@@ -9,9 +9,10 @@ import dev.belay.replica.HypervisorException;
 import java.time.Duration;
 import java.util.Set;
 
-/** A running guest's memory goes to the other server. Blocks. */
+/**
+ * Uses QEMU's live migration to copy a running guest's memory to another server. All methods block.
+ */
 final class MemoryCopy {
-    /** Of the last copy, for which the guest is paused. */
     private static final int MIN_DOWNTIME_MILLIS = 20;
 
     private static final int MAX_DOWNTIME_MILLIS = 2_000;
@@ -24,7 +25,8 @@ final class MemoryCopy {
     private final String extraCapability;
 
     /**
-     * @param extraCapability the capability of QEMU's migration that it needs besides
+     * Creates a copy operation.
+     * @param extraCapability an additional QEMU migration capability to enable
      */
     MemoryCopy(PairQmp qmp, PairAddress peerAddress, String extraCapability) {
         this.qmp = qmp;
@@ -33,10 +35,9 @@ final class MemoryCopy {
     }
 
     /**
-     * Ends with the guest paused for the last step.
-     *
-     * @param parameters of the migration besides its own
-     * @param checkAborted fails when it is to be given up
+     * Copies memory until QEMU pauses the guest for the switchover.
+     * @param parameters additional migration parameters
+     * @param checkAborted throws to abort the copy
      */
     void run(ObjectNode parameters, SyncProgressTracker progress, Runnable checkAborted) {
         qmp.setMigrationCapabilities(true, "return-path", "pause-before-switchover", extraCapability);
@@ -62,7 +63,7 @@ final class MemoryCopy {
                     SyncProgressTracker.percent(
                             ram.path("total").asLong() - ram.path("remaining").asLong(),
                             ram.path("total").asLong()));
-            // Pages without a bit in them are told, not sent.
+            // Zero pages count as progress, although their contents are not sent.
             progress.recordProgress(
                     ram.path("normal-bytes").asLong()
                             + ram.path("duplicate").asLong() * ram.path("page-size").asLong(),
@@ -79,17 +80,16 @@ final class MemoryCopy {
     }
 
     /**
-     * For how many ms the guest may be paused after so many passes over its memory: the longer, the
-     * more it writes while that is sent.
+     * Returns the longest allowed switchover pause. The limit grows with each pass over the guest's
+     * memory, so that the copy finishes even for a write-heavy guest.
      */
     static int downtimeLimitMillis(int passes) {
         return (int) Math.min(MAX_DOWNTIME_MILLIS, MIN_DOWNTIME_MILLIS * Math.pow(DOWNTIME_GROWTH_FACTOR, passes));
     }
 
     /**
-     * The last step, until the migration's status is that.
-     *
-     * @return false: not within the limit
+     * Performs the switchover and waits for the expected migration status.
+     * @return false on timeout
      */
     boolean finish(String expectedStatus, Duration timeout, Runnable checkAborted) {
         qmp.run("migrate-continue", QmpClient.arguments().put("state", "pre-switchover"));

@@ -6,17 +6,20 @@ import dev.belay.replica.HypervisorException;
 import java.time.Duration;
 import java.util.Set;
 
-/** Has a migration that goes on be given up, unless it is over first. Blocks. */
+/** Cancels a QEMU migration that is still in progress. */
 final class MigrationCanceler {
     private static final Duration TIMEOUT = Duration.ofSeconds(15);
 
-    /** In one of them it neither goes on nor has to be cancelled. */
+    /** The statuses in which there is nothing to cancel. */
     private static final Set<String> SETTLED_STATUSES =
             Set.of("none", "failed", "cancelled", "completed", "colo");
 
     private MigrationCanceler() {}
 
-    /** How it ended, in QEMU's word. */
+    /**
+     * Blocks until the migration is canceled or finishes by itself, and returns QEMU's final
+     * status.
+     */
     static String cancelAndWait(PairQmp qmp) {
         var settled =
                 Await.until(

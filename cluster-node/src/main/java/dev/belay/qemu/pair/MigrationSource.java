@@ -12,14 +12,18 @@ import dev.belay.replica.HypervisorException;
 import java.util.List;
 
 /**
- * The steps by which a running VM gets to another server, at the first one. At the end of them its
- * guest is paused on both; {@link PrimaryDetacher#detach} has it run on here, from any of them. Blocks.
+ * Runs the source side of a live migration, which ends with the guest paused on both servers.
+ * {@link PrimaryDetacher#detach} can undo the migration at any step and resume the guest on the
+ * source. All methods block.
  */
 public final class MigrationSource {
-    /** The other server cannot reach these, or not while they are used here. */
+    /** The indexes of the disks that are not shared with the target. */
     private final List<Integer> disksToCopy;
 
-    /** Its guest must not be paused for somebody who cannot say who goes on. */
+    /**
+     * Throws if the node that coordinates the VM is unreachable. That node decides which side
+     * resumes, so completing the migration without it would leave the guest paused.
+     */
     private final Runnable checkCoordinatorContact;
 
     private final QemuSettings settings;
@@ -51,7 +55,7 @@ public final class MigrationSource {
         this.isLibvirtVm = manifest.spec().adopted().isPresent();
         this.flashDetector = new FlashWriteDetector(qmp, manifest.spec());
         var targetEpoch = state.peer().epoch();
-        // What it borrows is there already.
+        // In the BORROWING stage, the guest already runs on the target's disks.
         disksToCopy =
                 state.stage() == PairState.Stage.BORROWING
                         ? List.of()
@@ -78,7 +82,8 @@ public final class MigrationSource {
             new ResumeGuard(qmp).add();
         }
         flashDetector.start();
-        // Else a guest that writes faster than its memory is sent would never leave.
+        // Without auto-converge, a guest that dirties memory faster than it is sent would never
+        // migrate.
         var memoryCopy = new MemoryCopy(qmp, state.address(), "auto-converge");
         memoryCopy.run(
                 QmpClient.arguments(),
@@ -106,7 +111,7 @@ public final class MigrationSource {
         diskSync.check();
     }
 
-    /** Progress of a part that goes from one percentage to the other. */
+    /** Returns a tracker for a phase that covers the given range of the overall progress. */
     private SyncProgressTracker progressBetween(int fromPercent, int toPercent) {
         return new SyncProgressTracker(
                 SyncStage.MIGRATION,

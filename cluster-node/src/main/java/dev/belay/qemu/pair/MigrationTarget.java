@@ -15,11 +15,16 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 
-/** A server that gets a running VM from another one and goes on with it. Blocks. */
+/**
+ * Runs the target side of a live migration: receives the guest and resumes it. All methods block.
+ */
 public final class MigrationTarget {
     private static final Duration ARRIVAL_TIMEOUT = Duration.ofSeconds(2);
 
-    /** The first server's end gives its disks free; a storage that waits for it takes longer. */
+    /**
+     * The source releases its disk locks when it exits. If the source server has failed, the shared
+     * storage releases them only after a timeout.
+     */
     private static final Duration DISK_LOCK_TIMEOUT = Duration.ofMinutes(2);
 
     private final QemuSettings settings;
@@ -47,9 +52,9 @@ public final class MigrationTarget {
     }
 
     /**
-     * The journal has picked it. May be repeated after any failure in between.
-     *
-     * @param unblockOutput lets out what its guest sends
+     * Resumes the guest after the cluster has committed the migration. This method can be retried
+     * after a failure.
+     * @param unblockOutput unblocks the guest's network output
      */
     public List<Timing> finish(Await.Step unblockOutput) throws IOException {
         var laps = new LapTimer();
@@ -78,7 +83,10 @@ public final class MigrationTarget {
         return laps.timings();
     }
 
-    /** All of its guest is here, paused until it is told to go on; or it goes on already. */
+    /**
+     * Waits briefly, and returns whether the entire guest has arrived. The guest may be paused or
+     * already running.
+     */
     public boolean hasArrived() {
         return Await.until(ARRIVAL_TIMEOUT, () -> !qmp.status().equals("inmigrate"));
     }

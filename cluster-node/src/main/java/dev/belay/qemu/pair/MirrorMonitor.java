@@ -14,16 +14,25 @@ import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 
 /**
- * Whether the storage daemon that keeps a mirror is there: an NBD server greets whoever connects.
- * Nothing else tells of one that falls silent, since TCP waits for minutes, and so would the guest.
- * That its node's process is away says nothing about it; nor does its silence while this server
- * does not hear the quorum either.
+ * Detects the loss of a mirror, the copy of a guest's disks on another server. It repeatedly
+ * connects to the mirror's storage daemon and waits for the NBD greeting. Without this probe, an
+ * unresponsive daemon would block the guest for minutes, until TCP times out. The daemon runs
+ * independently of the Belay process on its server, so that process is not monitored.
+ *
+ * <p>A timeout could also mean that this server is isolated. Timeouts therefore count as a loss
+ * only if this server has reached the cluster's quorum after the first failure (safety.md 7).
  */
 final class MirrorMonitor {
-    /** So many unanswered ones in a row: counted, as this server may have stood still itself. */
+    /**
+     * Consecutive failures are counted instead of elapsed time, because this server itself may have
+     * been paused.
+     */
     private static final int MAX_FAILURES = 4;
 
-    /** Where the guest would have to start anew without it. */
+    /**
+     * The limit is higher if the mirror holds the only valid disks, because reporting its loss then
+     * restarts the guest.
+     */
     private static final int MAX_FAILURES_FOR_ONLY_COPY = 10 * MAX_FAILURES;
 
     private final PairAddress mirrorAddress;
@@ -34,9 +43,11 @@ final class MirrorMonitor {
     private final int maxFailures;
 
     /**
-     * @param timeout that is borne
-     * @param hasQuorumContactSince a moment on System.nanoTime
-     * @param isOnlyCopy whether the guest has no other disks
+     * Creates a monitor.
+     * @param timeout how long the daemon may be unresponsive
+     * @param hasQuorumContactSince tests whether this server has reached the quorum after the given
+     * {@code System.nanoTime} value
+     * @param isOnlyCopy whether the mirror holds the guest's only valid disks
      */
     MirrorMonitor(PairAddress mirrorAddress, Duration timeout, LongPredicate hasQuorumContactSince, boolean isOnlyCopy) {
         this.mirrorAddress = mirrorAddress;
@@ -46,7 +57,7 @@ final class MirrorMonitor {
         this.probeTimeoutMillis = (int) Math.max(1, timeout.dividedBy(MAX_FAILURES).toMillis());
     }
 
-    /** Until it is told, once, or over. Blocks. */
+    /** Blocks until the loss has been reported or monitoring is stopped. */
     void run(BooleanSupplier shouldStop, Consumer<String> onLost) {
         var failures = 0;
         var firstFailureNanos = 0L;

@@ -12,11 +12,13 @@ import dev.belay.replica.HypervisorException;
 import java.util.List;
 
 /**
- * The steps to a mirror, at the primary; the guest is never paused. {@link PrimaryDetacher#detach}
- * undoes whatever was done. Blocks.
+ * Copies a running guest's disks to a new mirror on another server and starts synchronous
+ * replication. The guest is never paused. {@link PrimaryDetacher#detach} undoes a partial sync. All
+ * methods block.
  *
- * <p>The copying goes on below until the guest's writes reach both by the quorum: for a moment the
- * mirror gets each of them twice, and never not at all.
+ * <p>The copy jobs keep running until the guest has switched to QEMU's quorum block driver, which
+ * writes to both copies. The mirror therefore briefly receives each write twice, but never misses a
+ * write.
  */
 public final class MirrorSync {
     private final QemuSettings settings;

@@ -18,8 +18,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Names, command lines and block nodes of a pair in lockstep. Everything is named after the
- * secondary's epoch, which is never used again.
+ * Builds the QEMU identifiers, command lines and block nodes for a VM that is replicated across a
+ * pair of servers. In this class, "node" always means a QEMU block node. Identifiers include the
+ * secondary's epoch ({@code eS}), a replica number that is never reused.
+ *
+ * <p>The block graph depends on the role. In lockstep, the guest runs on both a primary and a
+ * secondary. A mirrored guest runs on one server and also writes its disks to a mirror on the other.
+ * A borrowing guest uses only the mirror's disks, because its local disks are outdated.
  *
  * <pre>
  *  primary    vd0 (raw) → qc0.eS (quorum, both) → own0.eS (nbd) → storage daemon
@@ -30,14 +35,12 @@ import java.util.Map;
  *  secondary  vd0 (raw) → colo0 (quorum) → childs0 (replication) → active0 → hidden0 → parent0 (nbd) → storage daemon
  * </pre>
  *
- * <p>What the primary writes reaches the secondary's leg through the secondary's QEMU, which keeps
- * the old bytes in {@code hidden} until the next checkpoint; what the secondary itself writes goes
- * into {@code active}. So both legs hold what the primary wrote, and nothing else. Meanwhile the
- * node that an ordinary replica's {@code vd} stands on waits idle at both, for the time after the
- * pair.
+ * <p>The primary's writes reach the secondary's disk copy through the secondary's QEMU, which keeps
+ * the old data in {@code hidden} until the next checkpoint. The secondary's own writes go to {@code
+ * active}. Both disk copies therefore contain only the primary's writes. Each QEMU also has a direct
+ * connection to its local disk copy (not shown), which stays idle until the pair is dissolved.
  */
 public final class PairCommand {
-    /** Name under which the secondary's NBD server shows a disk. */
     private static final String EXPORT_PREFIX = "vd";
 
     private PairCommand() {}
@@ -48,45 +51,53 @@ public final class PairCommand {
         return "mirror" + diskIndex + "." + epoch;
     }
 
-    /** The primary's way to the secondary's disk. */
+    /** Identifies the primary's connection to the peer's disk. */
     public static String remoteNodeName(int diskIndex, Epoch epoch) {
         return "repn" + diskIndex + "." + epoch;
     }
 
-    /** Its first way to a mirror's, by which that is filled. */
+    /** Identifies the connection that carries the initial sync to a mirror's disk. */
     static String initialSyncNodeName(int diskIndex, Epoch epoch) {
         return "fill" + diskIndex + "." + epoch;
     }
 
-    /** Its second way, by which only what has changed is copied. */
+    /** Identifies the connection that copies only the changed blocks to a mirror's disk. */
     static String resyncNodeName(int diskIndex, Epoch epoch) {
         return "chg" + diskIndex + "." + epoch;
     }
 
-    /** Has a block copied to the other server before the guest writes over it here. */
+    /**
+     * Identifies the node that copies a block to the peer before the guest overwrites it locally.
+     */
     static String copyBeforeWriteNodeName(int diskIndex, Epoch epoch) {
         return "kept" + diskIndex + "." + epoch;
     }
 
-    /** Its way to a mirror's when its own are outdated. */
+    /** Identifies a borrowing guest's connection to the mirror's disk. */
     public static String borrowedNodeName(int diskIndex, Epoch epoch) {
         return "lent" + diskIndex + "." + epoch;
     }
 
-    /** Under which a secondary's or mirror's server tells what its copy of a disk holds. */
+    /**
+     * Identifies the export that a secondary or mirror reads to compute the checksums of its disk
+     * copy.
+     */
     static String checksumExportName(int diskIndex) {
         return "sums" + diskIndex;
     }
 
     /**
-     * Notes where the other server's disks differed when they were compared, and what was written
-     * since.
+     * Identifies the bitmap of blocks that differ from the peer's copy. It holds the result of the
+     * comparison plus all later writes.
      */
     static String diffBitmapName(Epoch epoch) {
         return "differs." + epoch;
     }
 
-    /** Nothing but a disk's size: writes to it fill a bitmap. */
+    /**
+     * Identifies a node that has the size of a disk but stores no data. Writing to it populates a
+     * bitmap.
+     */
     static String scratchNodeName(int diskIndex, Epoch epoch) {
         return "scr" + diskIndex + "." + epoch;
     }
@@ -96,19 +107,22 @@ public final class PairCommand {
     }
 
     /**
-     * Notes which blocks the peer of this epoch may lack. 0.2.0's "missed" omits unflushed writes,
-     * so it is never used.
+     * Identifies the bitmap of blocks that the peer may be missing. Belay 0.2.0 used the prefix
+     * {@code missed}; its bitmaps omit unflushed writes and must not be reused.
      */
     public static String missedWritesBitmapName(Epoch epoch) {
         return "lacks." + epoch;
     }
 
-    /** Whether a node leads from a primary to the other server's disks. */
+    /** Returns whether the node connects a primary to the peer's disks. */
     static boolean isPeerDiskNode(String node, Epoch epoch) {
         return node.matches("(repn|fill|chg|lent)\\d+\\." + epoch);
     }
 
-    /** The primary's second way to its own leg: a quorum does not share the first with vd. */
+    /**
+     * Identifies the primary's second connection to its local disk copy. A quorum node cannot share
+     * the first connection with {@code vd}.
+     */
     public static String localNodeName(int diskIndex, Epoch epoch) {
         return "own" + diskIndex + "." + epoch;
     }
@@ -121,12 +135,11 @@ public final class PairCommand {
         return "qc" + diskIndex + "." + epoch;
     }
 
-    /** Stands in a quorum for a child that is gone. */
     public static String placeholderNodeName(int diskIndex, Epoch epoch) {
         return "gap" + diskIndex + "." + epoch;
     }
 
-    /** That and what is below it, in the order in which they can be deleted. */
+    /** Returns the placeholder node and its child, in deletion order. */
     static List<String> placeholderNodeNames(int diskIndex, Epoch epoch) {
         return List.of(placeholderNodeName(diskIndex, epoch), nullNodeName(diskIndex, epoch));
     }
@@ -135,7 +148,7 @@ public final class PairCommand {
         return "gapn" + diskIndex + "." + epoch;
     }
 
-    /** Every node that a primary has for its pair, in the order in which they can be deleted. */
+    /** Returns all nodes that a primary adds for its pair, in deletion order. */
     static List<String> primaryNodeNames(int diskIndex, Epoch epoch) {
         return List.of(
                 quorumNodeName(diskIndex, epoch),
@@ -153,17 +166,19 @@ public final class PairCommand {
         return EXPORT_PREFIX + diskIndex;
     }
 
-    /** Where QEMU sends a guest's memory, or waits for it. */
     static String migrationUri(String host, int port) {
         return "tcp:" + endpoint(host, port);
     }
 
-    /** An IPv6 address needs its brackets. */
+    /** Formats a host and port, enclosing an IPv6 address in brackets. */
     static String endpoint(String host, int port) {
         return (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port;
     }
 
-    /** A secondary's way to its leg, through which its primary writes too. */
+    /**
+     * Identifies the secondary's connection to its disk copy. The primary's writes also use this
+     * connection.
+     */
     static String parentNodeName(int diskIndex) {
         return "parent" + diskIndex;
     }
@@ -172,7 +187,7 @@ public final class PairCommand {
         return List.of("colo" + diskIndex, "childs" + diskIndex, "active" + diskIndex, "hidden" + diskIndex, parentNodeName(diskIndex), checksumExportName(diskIndex));
     }
 
-    /** A primary's ends of a card's connections to the secondary. */
+    /** Returns the primary's character devices that connect a NIC to the secondary. */
     static List<String> peerChardevs(int nic) {
         return List.of("mirror0-" + nic, "compare1-" + nic);
     }
@@ -181,20 +196,26 @@ public final class PairCommand {
         return List.of(
                 "mirror0-" + nic,
                 "compare1-" + nic,
-                // A client before its server.
+                // Each client must be removed before its server.
                 "compare0in-" + nic,
                 "compare0-" + nic,
                 "compareout0-" + nic,
                 "compareout-" + nic);
     }
 
-    /** The compare object before its thread and its sockets. */
+    /**
+     * Returns the objects in deletion order: the compare object precedes its thread and its
+     * sockets.
+     */
     static List<String> primaryObjects(int nic) {
         return List.of(
                 "comp0-" + nic, "iocmp-" + nic, "m0-" + nic, "redire0-" + nic, "redire1-" + nic);
     }
 
-    /** Stays in a secondary that took over, for the sequence numbers of its live connections. */
+    /**
+     * Identifies the rewriter filter, which remains after a takeover to adjust the TCP sequence
+     * numbers of open connections.
+     */
     static String rewriterId(int nic) {
         return "rew0-" + nic;
     }
@@ -210,9 +231,10 @@ public final class PairCommand {
     // --- The secondary's command line ----------------------------------------------------------
 
     /**
-     * The same machine as that of a VM that runs on another server, to go on with it.
-     *
-     * @param placeholderSizes sizes in bytes of the disks, by their numbers, that QEMU cannot open yet
+     * Returns the command line of a migration target, which has the same virtual hardware as the
+     * source.
+     * @param placeholderSizes maps disk index to size in bytes, for the disks that QEMU cannot open
+     * yet
      */
     public static List<String> migrationTargetArgs(
             QemuSettings settings,
@@ -221,7 +243,8 @@ public final class PairCommand {
             ReplicaFiles files,
             Map<Integer, Long> placeholderSizes) {
         var spec = manifest.spec();
-        // Like any other it is continued by a command, here when the journal has picked it.
+        // The guest starts paused, and is resumed only once the cluster has committed the
+        // migration.
         var args =
                 QemuCommand.qemuArgs(
                         settings,
@@ -234,7 +257,10 @@ public final class PairCommand {
         return args;
     }
 
-    /** The block nodes of a disk, which is a placeholder while another server has it open. */
+    /**
+     * Returns the arguments for a disk's block nodes, using a placeholder while another server has
+     * the disk open.
+     */
     public static List<String> diskNodeArgs(
             QemuSettings settings, Manifest manifest, Map<Integer, Long> placeholderSizes, int diskIndex) {
         var size = placeholderSizes.get(diskIndex);
@@ -251,7 +277,10 @@ public final class PairCommand {
         return nodes;
     }
 
-    /** The same machine as the primary's; its disks and cards differ below what the guest sees. */
+    /**
+     * Returns the command line of a secondary. The guest sees the same machine as on the primary;
+     * only the disk and NIC backends differ.
+     */
     public static List<String> secondaryArgs(
             QemuSettings settings, String machine, Manifest manifest, ReplicaFiles files) {
         var diskPaths = new DiskCopyPaths(settings);
@@ -273,7 +302,8 @@ public final class PairCommand {
                                     port,
                                     QemuCommand.exportName(spec, diskIndex, epoch))));
             if (disk.isTpm()) {
-                // The node writes this disk at any time, which replication does not survive.
+                // Belay writes to this disk at arbitrary times, which would break QEMU's
+                // replication.
                 args.addAll(QemuCommand.topNodeArgs(diskIndex, QemuCommand.localCopyName(diskIndex, epoch)));
                 continue;
             }
@@ -291,7 +321,7 @@ public final class PairCommand {
                                     "active" + diskIndex,
                                     diskPaths.activeOverlay(spec.name(), disk, epoch),
                                     "hidden" + diskIndex)));
-            // The name of the topmost node: with any other the first checkpoint fails silently.
+            // top-id must refer to the topmost node, or the first checkpoint fails silently.
             args.addAll(
                     blockdevArgs(
                             QmpClient.arguments()
@@ -343,7 +373,10 @@ public final class PairCommand {
         return QemuCommand.nbdNode(node, peerAddress.host(), peerAddress.nbdPort(), secondaryExportName(diskIndex));
     }
 
-    /** To a mirror, whose storage daemon is reached itself: no guest reads it meanwhile. */
+    /**
+     * Returns a node that connects directly to a mirror's storage daemon. Unlike a secondary, a
+     * mirror runs no guest, so the writes need not pass through a QEMU.
+     */
     static ObjectNode mirrorNode(
             String node, Manifest primary, int diskIndex, Epoch epoch, PairAddress peerAddress) {
         return QemuCommand.nbdNode(
@@ -369,8 +402,8 @@ public final class PairCommand {
     }
 
     /**
-     * Both must have a write before the guest hears of it. With one of two it would go on alone
-     * before anybody has decided that it may.
+     * Returns a quorum node that acknowledges a write only when both copies have it. With a
+     * threshold of one, the guest would continue alone before the cluster has allowed that.
      */
     public static ObjectNode quorumNode(int diskIndex, Epoch epoch, String peerNode) {
         return newQuorumNode(quorumNodeName(diskIndex, epoch), 2, List.of(localNodeName(diskIndex, epoch), peerNode)).put("discard", "unmap");
@@ -388,10 +421,12 @@ public final class PairCommand {
     }
 
     /**
-     * Stands in a quorum only to be counted and flushed, so that the second child can be taken out:
-     * it refuses to be read, or the guest would get zeroes, and to be written, or a write would be
-     * acknowledged that the first child alone has, and that no bitmap knows of yet. The guest is
-     * paused by such a write, which is kept.
+     * Returns the nodes of a placeholder, which replaces the second child of a quorum node. QEMU
+     * removes a child only if enough children remain for the vote threshold.
+     *
+     * <p>The placeholder accepts flushes. It rejects reads, because the guest would otherwise read
+     * zeroes. It also rejects writes, because no bitmap is recording yet which writes the peer
+     * misses. A rejected write pauses the guest and is retried later.
      */
     public static List<ObjectNode> placeholderNodes(int diskIndex, Epoch epoch, long size) {
         var failingNode =
@@ -412,9 +447,11 @@ public final class PairCommand {
                 failingNode);
     }
 
-    // --- What lockstep cannot do ---------------------------------------------------------------
+    // --- Validation ---
 
-    /** In sentences, why this spec cannot run at level SYSTEM. */
+    /**
+     * Adds a message for each reason why the VM cannot run in lockstep (protection level SYSTEM).
+     */
     public static void validateForLockstep(VmSpec spec, List<String> problems) {
         for (DiskSpec disk : spec.disks()) {
             if (disk.kind() != DiskKind.MIRRORED) {

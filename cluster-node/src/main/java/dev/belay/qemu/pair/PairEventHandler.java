@@ -10,8 +10,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What QEMU says of this half, and whose fault an I/O error is: the pair's, or that of a disk on
- * this server.
+ * Handles QEMU's events for a {@link PairMember}, and decides whether an I/O error was caused by
+ * the peer or by a local disk.
  */
 public final class PairEventHandler implements PairListener {
     private static final Logger log = LoggerFactory.getLogger(PairEventHandler.class);
@@ -21,14 +21,14 @@ public final class PairEventHandler implements PairListener {
     private final RewriterFlusher rewriterFlusher;
 
     /**
-     * QEMU tells of a node's errors once in that time at most, and then only of the last one: of a
-     * failed write between two reads nobody hears.
+     * QEMU throttles error events: for each block node, it reports only the last error within this
+     * interval. A failed write between two failed reads is therefore never reported.
      */
     private static final Duration ERROR_THROTTLE_INTERVAL = Duration.ofSeconds(1);
 
     private static final Duration MIN_RETRY_INTERVAL = Duration.ofSeconds(10);
 
-    /** Until then an error of the partner's disk may not be told; by System.nanoTime. */
+    /** Until this time, QEMU may suppress errors of the peer's disk. */
     private volatile long throttledUntilNanos = System.nanoTime();
 
     private volatile long nextRetryNanos = System.nanoTime();
@@ -41,12 +41,15 @@ public final class PairEventHandler implements PairListener {
         this.rewriterFlusher = new RewriterFlusher(member.replica().taps());
     }
 
-    /** The primary's guest is about to write to both disks. */
+    /** Records that the primary's guest is about to write to both disk copies. */
     public void onReplicationStarting() {
         replicationStarting = true;
     }
 
-    /** The pair is left: what its own disk refused before lockstep does not count any more. */
+    /**
+     * Called when the member leaves its pair. Clears any recorded local disk error, unless the pair
+     * is in lockstep.
+     */
     void onLeave() {
         localDiskFailed &= member.state().isLockstep();
     }
@@ -69,7 +72,7 @@ public final class PairEventHandler implements PairListener {
                 }
             }
             default -> {
-                // The replica hears the rest.
+                // The replica handles all other events.
             }
         }
     }
@@ -86,7 +89,7 @@ public final class PairEventHandler implements PairListener {
                         data.path("sectors-count"),
                         data.path("sector-num"));
             }
-            // In lockstep it can be read nowhere else.
+            // In lockstep, a failed read cannot fall back to the peer's copy.
             localDiskFailed |= !isRead || state.address().purpose() == PairPurpose.LOCKSTEP;
         } else if (node.endsWith("." + state.peer().epoch())) {
             throttledUntilNanos = System.nanoTime() + ERROR_THROTTLE_INTERVAL.toNanos();
@@ -99,8 +102,9 @@ public final class PairEventHandler implements PairListener {
     }
 
     /**
-     * The guest is tried again: whichever disk fails says so then, to this process, too; and the
-     * end of a raise that an earlier one began does so anyway.
+     * Handles an I/O error that paused the guest before this node process connected to QEMU. A
+     * guest that uses a mirror is resumed, so that the failing disk reports its error again. An
+     * interrupted sync needs no action, because its cleanup resumes the guest.
      */
     @Override
     public boolean tryHandleMissedIoError() {
@@ -114,7 +118,10 @@ public final class PairEventHandler implements PairListener {
         return stage == PairState.Stage.RAISING || tryHandleIoError();
     }
 
-    /** The primary's writes fail when either disk does; which one was told a moment before. */
+    /**
+     * Handles a write that failed on either disk copy. A preceding QUORUM_REPORT_BAD event has
+     * identified which copy failed.
+     */
     @Override
     public boolean tryHandleIoError() {
         var state = member.state();
@@ -137,9 +144,9 @@ public final class PairEventHandler implements PairListener {
     }
 
     /**
-     * Whether the partner's disk may have refused the write, and QEMU does not say so yet, or never
-     * will. Then the guest tries it again when QEMU tells everything once more; but not over and
-     * over, as the fault may be this server's all the same.
+     * Schedules a retry and returns true if QEMU may have suppressed a write error of the peer's
+     * disk. The guest is resumed once the throttle interval ends. Retries are rate-limited, because
+     * the local disk may be at fault after all.
      */
     private boolean tryRetryAfterThrottle() {
         long now = System.nanoTime();

@@ -27,19 +27,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This server's half of a pair, from its beginning to its end: what it is to the other half, and
- * its disks while they matter to that one.
+ * This server's side of a pair. A pair consists of two replicas (processes of one VM on different
+ * servers) that are linked for lockstep, disk mirroring or migration. This class tracks the local
+ * replica's role and disks until the pair is dissolved. The stage RAISING is the initial sync;
+ * LEADING and FOLLOWING are the two sides of lockstep.
  *
  * <pre>
- *  primary    RAISING --raised--> LEADING, or MIRRORED ---+
- *  secondary  PREPARED --filled--> FOLLOWING -------------+--leave()--> over
+ *  primary    RAISING --synced--> LEADING, or MIRRORED ---+
+ *  secondary  PREPARED --synced--> FOLLOWING -------------+--leave()--> dissolved
  *  mirror     MIRRORING ----------------------------------+
  * </pre>
  */
 public final class PairMember {
     private static final Logger log = LoggerFactory.getLogger(PairMember.class);
 
-    /** The VM's entity asks every second. */
+    /** The cluster node that coordinates the VM normally polls this member every second. */
     private static final Duration COORDINATOR_TIMEOUT = Duration.ofSeconds(5);
 
     private final Replica replica;
@@ -60,8 +62,8 @@ public final class PairMember {
     private volatile boolean diskStalled;
 
     /**
-     * Guards the step to FOLLOWING against {@link #leave}: the step is finished first, or never
-     * begins. It has a lock of its own, as it waits for the disk.
+     * Ensures that the transition to FOLLOWING either completes before {@link #leave} or never
+     * starts. This is a separate lock because the transition blocks on disk I/O.
      */
     private final Object transitionLock = new Object();
 
@@ -118,7 +120,6 @@ public final class PairMember {
         return events;
     }
 
-    /** How this half takes over if it is a secondary. */
     public Takeover takeover() {
         return takeover;
     }
@@ -127,7 +128,6 @@ public final class PairMember {
         return heldIpv6;
     }
 
-    /** Opens the copy of a disk that the mirror or secondary holds. */
     NbdClient openPeerDisk(int diskIndex) throws IOException {
         var address = state.address();
         return NbdClient.open(
@@ -143,8 +143,9 @@ public final class PairMember {
     }
 
     /**
-     * Its primary was heard to write to both, or to have sent all of the guest: each of its legs is
-     * a whole disk. Waits for the disk.
+     * Records that the local disk copies are complete. Called when the primary reports that it now
+     * writes to both copies, or that it has finished migrating the guest. This method blocks on
+     * disk I/O.
      */
     public void onSyncCompleted() {
         try {
@@ -160,23 +161,30 @@ public final class PairMember {
 
     private void markDisksSynced() throws IOException {
         diskCopies.markSynced(replica.runRight().vm(), replica.runRight().epoch());
-        // This is repeated, and a later offer belongs to a verification.
+        // Stop serving checksums to the primary, but only on the first call. During a later call, a
+        // disk verification may be using them.
         if (!followingFuture.isDone()) {
             ChecksumProvider.endOffer(replica);
         }
     }
 
-    /** Done when this secondary is in lockstep and its legs are whole, on the disk. Any thread. */
+    /**
+     * Returns a future that completes when this secondary is in lockstep and its disk copies are
+     * durably marked as synced. May be called from any thread.
+     */
     public CompletionStage<Void> whenFollowing() {
         return followingFuture.copy();
     }
 
-    /** What lockstep costs; empty if this is no primary in lockstep, or was not looked at yet. */
+    /**
+     * Returns the lockstep statistics, or empty if this member is not a lockstep primary or has not
+     * been sampled yet.
+     */
     public Optional<LockstepStatistics> statistics() {
         return state.stage() == PairState.Stage.LEADING ? checkpointTuner.statistics() : Optional.empty();
     }
 
-    /** Makes the replica a half, which is watched from here on. */
+    /** Assigns the replica its pair role and starts monitoring the pair. */
     public void start() {
         GuestPriority.reset(replica);
         replica.setPairRole(
@@ -198,8 +206,9 @@ public final class PairMember {
     }
 
     /**
-     * The second copy takes over when this process ends, and nobody is left here to mute the first.
-     * Lockstep does not hold ARP back, so that one would draw clients to itself (safety.md 23).
+     * Arranges for a lockstep primary's output to be blocked when this process exits, because the
+     * secondary then takes over. Otherwise the old primary would keep sending ARP packets, which
+     * lockstep does not hold back, and so attract client traffic (safety.md 23).
      */
     private void closeAtExitIfLeading() {
         synchronized (transitionLock) {
@@ -214,15 +223,15 @@ public final class PairMember {
         log.info("{} entered stage {} with {}", replica.runRight(), stage, state.peer());
     }
 
-    /** Changes the state, on the disk first. */
+    /** Persists the new state and then applies it. */
     void setState(PairState newState) throws IOException {
         newState.write(replica.files());
         state = newState;
     }
 
     /**
-     * Does this step unless the pair is being left: leave() waits until it is done. Waits for the
-     * disk.
+     * Runs the step unless this member is leaving the pair. {@link #leave} waits for the step to
+     * finish. This method blocks on disk I/O.
      */
     void runUnlessLeaving(Await.Step step) throws IOException {
         synchronized (transitionLock) {
@@ -232,10 +241,13 @@ public final class PairMember {
         }
     }
 
-    /** Ends a raise. Fails if the other half was lost on the way. */
+    /**
+     * Completes the sync by entering the given stage. Fails if the peer was lost during the sync.
+     */
     public void completeSync(PairState.Stage stage) throws IOException {
         if (stage != PairState.Stage.MOVED) {
-            // Pausing the guest did not stop the node's own writes, so the peer may lack one.
+            // Belay saves the TPM state even while the guest is paused, so the peer may have missed
+            // a save during the sync.
             replica.tpmSaver().forceSave();
         }
         transitionTo(stage);
@@ -247,7 +259,7 @@ public final class PairMember {
         lastCoordinatorContactNanos = TimeMark.now();
     }
 
-    /** Fails when whoever decides about it has not been heard for long. */
+    /** Throws if the VM's coordinator has not been in contact recently. */
     public void checkCoordinatorContact() {
         if (lastCoordinatorContactNanos.isOlderThan(COORDINATOR_TIMEOUT)) {
             throw new HypervisorException(
@@ -256,7 +268,7 @@ public final class PairMember {
         }
     }
 
-    /** Begins to leave the pair: nothing that happens to it is news any more. */
+    /** Starts leaving the pair. Later events in the pair are no longer reported. */
     public void leave() {
         synchronized (transitionLock) {
             peerLoss.leave(events::onLeave);
@@ -270,7 +282,7 @@ public final class PairMember {
         }
     }
 
-    /** Makes the replica an ordinary one again, without a partner. */
+    /** Leaves the pair and turns the replica into a standalone replica. */
     public void becomeStandalone() throws IOException {
         leave();
         if (!state.isSecondary() && state.address().purpose() == PairPurpose.LOCKSTEP) {
@@ -280,12 +292,15 @@ public final class PairMember {
         replica.setPairRole(new PairRole.Alone(), null);
     }
 
-    /** Whether an earlier process of the node left it alive until some time that has not come. */
+    /**
+     * Returns whether the replica is still within its restart grace period. The previous node
+     * process granted this extra time before it restarted.
+     */
     public boolean isKeptAliveForRestart() {
         return state.keepAliveDeadline() > BootClock.nanos();
     }
 
-    /** Fails when it does not within the limit. Blocks. */
+    /** Forces a checkpoint and blocks until it completes. Throws on timeout. */
     public void forceCheckpoint() {
         if (state.stage() != PairState.Stage.LEADING || peerLoss.isLeaving()) {
             throw new HypervisorException(replica.runRight() + " is not a lockstep primary.", false);
@@ -293,7 +308,10 @@ public final class PairMember {
         checkpointTuner.forceCheckpoint();
     }
 
-    /** Lets the guest go on over its mirror's disks: the journal says that its own miss a write. */
+    /**
+     * Resumes the guest on its mirror's disks, after the cluster has marked the local disks
+     * outdated.
+     */
     public void borrowDisks() throws IOException {
         if (state.stage() == PairState.Stage.MIRRORED) {
             new DiskBorrowing(this).run(diskCopies);
@@ -307,22 +325,28 @@ public final class PairMember {
         }
     }
 
-    /** Where this mirror waits for the guest that uses its disks, or keeps them alone again. */
+    /**
+     * Updates this mirror's address. The address changes when the mirror starts or stops listening
+     * for an incoming migration of the guest.
+     */
     public void setAddress(PairAddress address) throws IOException {
         setState(new PairState(state.stage(), state.peer(), address));
     }
 
-    /** Its guest has no other disks than its mirror's. */
+    /** Returns whether the guest runs on its mirror's disks only. */
     public boolean isBorrowing() {
         return state.stage() == PairState.Stage.BORROWING;
     }
 
-    /** Its guest writes to this server's disk and to its mirror's. */
+    /** Returns whether the guest writes to both the local disks and the mirror's. */
     public boolean isMirrored() {
         return state.stage() == PairState.Stage.MIRRORED && replica.isRunning();
     }
 
-    /** Whether this is a primary whose writes reach both copies, as far as it knows. */
+    /**
+     * Returns whether this member is a primary whose writes reach both copies. This method does not
+     * query QEMU or the peer.
+     */
     public boolean writesToBothCopies() {
         return (state.stage() == PairState.Stage.MIRRORED
                         || state.stage() == PairState.Stage.LEADING)
@@ -330,7 +354,10 @@ public final class PairMember {
                 && peerLoss.isTrusted();
     }
 
-    /** Tells that this server's disk does not answer: the guest may go on over the mirror's. */
+    /**
+     * Reports that the local disk is unresponsive, so that the guest can switch to the mirror's
+     * disk.
+     */
     public void onLocalDiskUnresponsive() {
         peerLoss.runLocked(() -> {
             if (isMirrored() && !peerLoss.isLeaving()) {
@@ -340,7 +367,10 @@ public final class PairMember {
         });
     }
 
-    /** Each write of a guest that may run on another server waits for this one's disk. */
+    /**
+     * Returns whether every guest write waits for this server's disk. The guest itself may run on
+     * the peer.
+     */
     public boolean isDiskInWritePath() {
         return replica.manifest().spec().isMirrored()
                 && (state.address().purpose() == PairPurpose.LOCKSTEP
@@ -348,7 +378,8 @@ public final class PairMember {
     }
 
     /**
-     * Notes whether this server's disk answers. If it does not, the other half is to go on alone.
+     * Records whether the local disk is stalled, and reports a new stall so that the peer continues
+     * alone.
      */
     public void setDiskStalled(boolean stalled) {
         boolean wasStalled = diskStalled;
@@ -364,7 +395,7 @@ public final class PairMember {
         }
     }
 
-    /** QEMU was seen in lockstep: this secondary's legs are whole disks. */
+    /** Marks this secondary's disk copies as complete, once QEMU has been observed in lockstep. */
     void startFollowing() throws IOException {
         runUnlessLeaving(() -> {
             markDisksSynced();

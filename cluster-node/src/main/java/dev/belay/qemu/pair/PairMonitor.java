@@ -16,14 +16,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks after one half of a pair: whether its QEMU answers, how far it is on its way into lockstep,
- * and whether its connections to the other one are there.
+ * Monitors a {@link PairMember}: whether its QEMU responds, whether it has entered lockstep, and
+ * whether its connections to the peer are still open.
  */
 final class PairMonitor {
     private static final Logger log = LoggerFactory.getLogger(PairMonitor.class);
     private static final Duration PING_INTERVAL = Duration.ofMillis(250);
 
-    /** Then it is asked again; whether it hangs is known long before. */
+    /** A new ping is sent after this timeout. A hang is detected much earlier. */
     private static final Duration PING_TIMEOUT = Duration.ofSeconds(30);
 
     private final PairMember member;
@@ -36,10 +36,9 @@ final class PairMonitor {
     private final AtomicBoolean tunerBusy = new AtomicBoolean();
     private volatile boolean hung;
 
-    /** QEMU itself said, to this process, that it is in lockstep. */
+    /** Whether QEMU has reported to this process that it is in lockstep. */
     private volatile boolean lockstepObserved;
 
-    /** Or about to be. */
     private volatile boolean hugePagesRequested;
 
     PairMonitor(
@@ -70,7 +69,7 @@ final class PairMonitor {
                     thread.start(this::monitorMirror);
                 }
             }
-            // Whoever migrates it looks after it.
+            // The migration does its own monitoring.
             case MIGRATION -> {}
         }
     }
@@ -86,8 +85,8 @@ final class PairMonitor {
             if (client == null || !client.isOpen()) {
                 continue;
             }
-            // Counted in looks, not in time: when this whole server stalls, we stall too, and a
-            // QEMU that had no chance to answer does not hang. Nor does one that is paused.
+            // Count polls instead of elapsed time, so that a stall of the whole server is not
+            // mistaken for a hung QEMU. Polls do not count while the watchdog has paused QEMU.
             pollsWithoutReply = pingPending.get() && !member.replica().watchdogs().isPaused() ? pollsWithoutReply + 1 : 0;
             if (pollsWithoutReply >= settings.hangTimeout().dividedBy(settings.pollInterval())) {
                 reportHung();
@@ -122,8 +121,7 @@ final class PairMonitor {
                     try {
                         work.run();
                     } catch (RuntimeException e) {
-                        // What the pair goes through is noticed elsewhere; here the next look
-                        // comes.
+                        // Failures of the pair are detected elsewhere, and the next poll retries.
                         log.debug("{}: could not measure checkpoints", member.replica().runRight(), e);
                     } finally {
                         tunerBusy.set(false);
@@ -131,7 +129,10 @@ final class PairMonitor {
                 });
     }
 
-    /** Answered even while QEMU's main loop is blocked; unanswered only when all of it hangs. */
+    /**
+     * Sends an out-of-band command, to which QEMU replies even while its main loop is blocked. A
+     * missing reply means that the entire process is hung.
+     */
     private void ping(QmpClient client) {
         client.executeOutOfBand("query-yank", QmpClient.arguments(), PING_TIMEOUT)
                 .whenComplete((_, failure) -> {
@@ -156,8 +157,9 @@ final class PairMonitor {
     }
 
     /**
-     * A write that failed on the second server is acknowledged, and QEMU says so only when asked
-     * (block/replication.c, up to 11.1). That copy of the disk is worth nothing any more.
+     * Checks whether a write has failed on the secondary, which would invalidate its disk copy.
+     * QEMU acknowledges such a write and reports the failure only when queried (block/replication.c
+     * in QEMU 11.1 and earlier).
      */
     private void checkPeerWrites(QmpClient client) {
         client.execute("query-xen-replication-status", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT)
@@ -250,7 +252,9 @@ final class PairMonitor {
                         this::onMirrorLost);
     }
 
-    /** What the guest wrote and the mirror does not answer fails, and pauses the guest. */
+    /**
+     * Reports the loss and disconnects the mirror, so that pending writes fail and pause the guest.
+     */
     private void onMirrorLost(String reason) {
         member.peerLoss().onPeerLost(reason);
         try {

@@ -23,17 +23,23 @@ import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 import org.jspecify.annotations.Nullable;
 
-/** The QMP that pairs need: look what is there, and take it away. Blocks, never without a limit. */
+/**
+ * Runs the QMP (QEMU Machine Protocol) commands that inspect and dismantle the replication between
+ * a local QEMU and its peer on another server. All commands block and have a timeout.
+ */
 public final class PairQmp {
     static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(10);
 
     /**
-     * QEMU stops reading its socket when eight commands wait, even what is out of band, so we never
-     * send more than six ahead.
+     * QEMU stops reading its socket, even for out-of-band commands, when eight commands are
+     * pending.
      */
     private static final int MAX_PENDING_COMMANDS = 6;
 
-    /** More than a pair has connections that could go one after the other. */
+    /**
+     * An attempt fails if a connection closes concurrently. That can happen once per connection, so
+     * this limit exceeds the number of connections to the peer.
+     */
     private static final int MAX_YANK_ATTEMPTS = 20;
 
     private final RunRight runRight;
@@ -41,7 +47,8 @@ public final class PairQmp {
     private final Duration timeout;
 
     /**
-     * @param client the replica's connection, which may change
+     * Creates an instance with the default timeout.
+     * @param client supplies the replica's current connection
      */
     public PairQmp(RunRight runRight, Supplier<@Nullable QmpClient> client) {
         this(runRight, client, DEFAULT_TIMEOUT);
@@ -53,7 +60,7 @@ public final class PairQmp {
         this.timeout = timeout;
     }
 
-    /** The same, which waits so long where nothing else is said. */
+    /** Returns a copy with a different default timeout. */
     PairQmp withTimeout(Duration newTimeout) {
         return new PairQmp(runRight, client, newTimeout);
     }
@@ -85,7 +92,10 @@ public final class PairQmp {
         return Await.result(client().executeOutOfBand(command, arguments, DEFAULT_TIMEOUT));
     }
 
-    /** What QEMU refuses is not there any more, or not yet. */
+    /**
+     * Runs a command and returns false if QEMU rejects it, which usually means that its target does
+     * not exist.
+     */
     boolean tryRun(String command, ObjectNode arguments, Duration commandTimeout) {
         try {
             run(command, arguments, commandTimeout);
@@ -99,8 +109,9 @@ public final class PairQmp {
     }
 
     /**
-     * Cuts connections at once, even while QEMU's main loop waits for one of them. QEMU cuts none
-     * if one of those named is gone meanwhile, so we look again then.
+     * Closes the matching connections immediately, even if QEMU's main loop is blocked on them.
+     * QEMU rejects the whole command if a listed connection no longer exists, so this method then
+     * queries again and retries.
      */
     public void yank(Predicate<JsonNode> filter) {
         for (int attempt = 1; ; attempt++) {
@@ -126,8 +137,8 @@ public final class PairQmp {
     }
 
     /**
-     * Cuts the migration and these character devices, as mostly all are there: only a refusal makes
-     * it look.
+     * Closes the migration connection and the given character devices. They usually all exist, so
+     * QEMU is queried only if it rejects the command.
      */
     public void yankMigration(List<String> chardevs) {
         var arguments = QmpClient.arguments();
@@ -144,7 +155,7 @@ public final class PairQmp {
         }
     }
 
-    /** Each block node's children: name of the child there, name of its node. */
+    /** Returns each block node's children, as a map from child role to node name. */
     public Map<String, Map<String, String>> nodes() {
         var childrenByNode = new HashMap<String, Map<String, String>>();
         for (var node : run("query-named-block-nodes", QmpClient.arguments().put("flat", true))) {
@@ -160,7 +171,10 @@ public final class PairQmp {
         return childrenByNode;
     }
 
-    /** Before 10.1, only this command shows the children. libvirt may run such a QEMU. */
+    /**
+     * Reads the children from the debug block graph. Before QEMU 10.1, no other command reports
+     * them, and VMs managed by libvirt may use such a version.
+     */
     private Map<String, Map<String, String>> nodesFromGraph() {
         var graph = run("x-debug-query-block-graph");
         var names = new HashMap<JsonNode, String>();
@@ -188,8 +202,9 @@ public final class PairQmp {
     }
 
     /**
-     * Whether a secondary that took over has written the disk's overlays back, and its guest writes
-     * into the leg from now on. QEMU lists no job for it; the graph is the only sign.
+     * Returns whether the disk's overlays have been merged into the disk. A secondary starts this
+     * merge when it takes over from the primary. QEMU lists no job for the merge, so only the block
+     * graph shows its state.
      */
     public static boolean areOverlaysMerged(Map<String, Map<String, String>> nodes, int diskIndex) {
         var children = nodes.get("childs" + diskIndex);
@@ -197,8 +212,8 @@ public final class PairQmp {
     }
 
     /**
-     * Whether it does not write them back, or not any more, because that failed: meanwhile a node
-     * of QEMU's own is above them.
+     * Returns true if the overlay merge has not started or has failed. While the merge runs, QEMU
+     * inserts an internal node above the overlays.
      */
     static boolean isOverlayMergeStopped(Map<String, Map<String, String>> nodes, int diskIndex) {
         var children = nodes.get("childs" + diskIndex);
@@ -243,12 +258,12 @@ public final class PairQmp {
                         .put("writable", true));
     }
 
-    /** Names of the dirty bitmaps that a node has. */
+    /** Returns the names of a node's dirty bitmaps. */
     public List<String> bitmaps(String node) {
         return List.copyOf(dirtyBytes(node).keySet());
     }
 
-    /** The bytes that each of a node's bitmaps has marked. */
+    /** Returns the number of dirty bytes in each of a node's bitmaps. */
     public Map<String, Long> dirtyBytes(String node) {
         var bytesByBitmap = new LinkedHashMap<String, Long>();
         findNode(node)
@@ -271,7 +286,7 @@ public final class PairQmp {
         return QmpClient.arguments().put("node", node).put("name", name);
     }
 
-    /** Adds these bitmaps of one node to a bitmap of another, atomically. */
+    /** Atomically merges bitmaps of one node into a bitmap of another node. */
     void mergeBitmaps(String sourceNode, List<String> sourceBitmaps, String targetNode, String targetBitmap) {
         var arguments = QmpClient.arguments().put("node", targetNode).put("target", targetBitmap);
         var sources = arguments.putArray("bitmaps");
@@ -288,7 +303,7 @@ public final class PairQmp {
         runAll(Stream.of(reopenCommand(diskIndex, childNode)));
     }
 
-    /** Has the guest's disk stand on that node. */
+    /** Returns the command that switches the guest's disk to the given child node. */
     static Command reopenCommand(int diskIndex, String childNode) {
         var arguments = QmpClient.arguments();
         arguments
@@ -301,7 +316,7 @@ public final class PairQmp {
         return new Command("blockdev-reopen", arguments);
     }
 
-    /** Where each leads. */
+    /** Maps each character device in the reply to its filename, which describes its endpoint. */
     public static Map<String, String> chardevs(JsonNode reply) {
         var filenames = new HashMap<String, String>();
         reply.forEach(info -> filenames.put(info.path("label").asText(), info.path("filename").asText()));
@@ -330,7 +345,10 @@ public final class PairQmp {
                 .toList();
     }
 
-    /** Those that are there, as mostly all are: only a refusal makes it look. */
+    /**
+     * Removes the objects that exist. They usually all exist, so QEMU is queried only if it rejects
+     * a deletion.
+     */
     void removeObjects(List<String> ids) {
         try {
             runForEach("object-del", "id", ids.stream());
@@ -354,8 +372,8 @@ public final class PairQmp {
     }
 
     /**
-     * In this order, but without waiting for one answer before the next is asked: what follows one
-     * that fails is tried as well.
+     * Runs the commands in order, pipelined. A failed command does not prevent later commands from
+     * running.
      */
     List<JsonNode> runAll(Stream<Command> commands) {
         var connection = client();
@@ -370,14 +388,13 @@ public final class PairQmp {
         return replies.stream().map(Await::result).toList();
     }
 
-    /** Those on disks, by their ids. */
     public Map<String, JsonNode> jobs() {
         var jobsById = new HashMap<String, JsonNode>();
         run("query-block-jobs").forEach(job -> jobsById.put(job.path("device").asText(), job));
         return jobsById;
     }
 
-    /** {@code none} when there was none. */
+    /** Returns the migration status, or {@code none} if there has been no migration. */
     public String migrationStatus() {
         var status = run("query-migrate").path("status").asText();
         return status.isEmpty() ? "none" : status;

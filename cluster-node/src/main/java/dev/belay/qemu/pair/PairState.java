@@ -11,41 +11,49 @@ import java.nio.file.Files;
 import java.util.Optional;
 
 /**
- * What a replica is to its pair, kept beside its manifest so that a later process of the node knows
- * it. No such file: it is alone.
- *
- * @param address where the secondary waits
- * @param lockstepCommitted the journal says that the two are in lockstep (safety.md 14)
- * @param keepAliveDeadline when an earlier process ended to start anew, it left this one alive until then,
- *     in nanoseconds of CLOCK_BOOTTIME; the other one's node may have done the same
+ * A replica's role in a pair, which consists of two replicas (processes of one VM) on different
+ * servers. The state is stored in a file, so that it survives a node restart. A standalone replica
+ * has no such file.
+ * @param address the address on which the secondary listens
+ * @param lockstepCommitted whether the cluster has committed that the pair is in lockstep
+ * (safety.md 14)
+ * @param keepAliveDeadline the end of the grace period that lets this replica keep running during a
+ * node restart, in CLOCK_BOOTTIME nanoseconds. The peer may have a grace period too.
  */
 public record PairState(
         Stage stage, @WireName("partner") RunRight peer, @WireName("at") PairAddress address, @WireName("stored") boolean lockstepCommitted, @WireName("keptUntil") long keepAliveDeadline) {
 
-    /** Before lockstep. */
+    /** Creates the state of a pair that has not reached lockstep. */
     public PairState(Stage stage, RunRight peer, PairAddress address) {
         this(stage, peer, address, false, 0);
     }
 
     public enum Stage {
-        /** The primary is on its way into lockstep, or to a mirror; its guest runs as before. */
+        /** The primary is syncing to a secondary or mirror, while its guest keeps running. */
         RAISING(false),
-        /** The secondary waits for its primary, or is being filled; it is worth nothing yet. */
+        /**
+         * The secondary is waiting for its primary or is being synced, and cannot take over yet.
+         */
         PREPARED(true),
         /** The primary runs the guest in lockstep with its secondary. */
         LEADING(false),
-        /** The secondary follows; it can take over. */
+        /** The secondary is in lockstep and can take over. */
         FOLLOWING(true),
-        /** The primary runs the guest, whose every write has reached the mirror, too. */
+        /** The primary runs the guest, and every write also reaches the mirror. */
         MIRRORED(false),
         /**
-         * The primary's own disks are outdated, and its guest runs over the mirror's. It never gets
-         * them back.
+         * The primary's local disks are outdated, and its guest runs on the mirror's disks. The
+         * replica never switches back.
          */
         BORROWING(false),
-        /** The other server has all of the guest, which is paused on both. */
+        /**
+         * The guest's state has been fully migrated to the peer, and the guest is paused on both
+         * servers.
+         */
         MOVED(false),
-        /** The mirror, whether it is being filled or is whole: of no use to a guest by itself. */
+        /**
+         * The replica is a mirror, either syncing or complete. It holds disks but runs no guest.
+         */
         MIRRORING(true);
 
         private final boolean secondary;
@@ -63,7 +71,7 @@ public record PairState(
         return stage == Stage.LEADING || stage == Stage.FOLLOWING;
     }
 
-    /** Whether the loss of the other one is of any concern. */
+    /** Returns whether the sync has completed, so that losing the peer must be handled. */
     public boolean isJoined() {
         return isLockstep()
                 || stage == Stage.MIRRORED
@@ -83,7 +91,7 @@ public record PairState(
         return new PairState(stage, peer, address, lockstepCommitted, deadline);
     }
 
-    /** On the disk when this returns. */
+    /** Writes the state durably. */
     public void write(ReplicaFiles files) throws IOException {
         DurableFile.write(files.pairState(), StoredJson.MAPPER.writeValueAsString(this));
     }

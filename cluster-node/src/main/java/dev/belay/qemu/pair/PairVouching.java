@@ -11,8 +11,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Two halves in lockstep live by each other's word, too: this one vouches for the other, and is
- * extended when that one vouches for it (safety.md 14).
+ * Lets the two replicas of a lockstep VM keep running without a lease, the cluster's short-lived
+ * permission to run VMs. A watchdog normally pauses a replica when its lease expires. Each replica
+ * <em>vouches</em> for its peer by confirming that lockstep is intact, and this extends the peer's
+ * watchdog deadline (safety.md 14). Vouching starts only after the cluster has committed the fact
+ * that the pair is in lockstep.
  */
 public final class PairVouching {
     private static final Logger log = LoggerFactory.getLogger(PairVouching.class);
@@ -25,7 +28,7 @@ public final class PairVouching {
     private final PacketFilter packetFilter;
     private final AtomicBoolean recordingCommit = new AtomicBoolean();
 
-    /** Until when this half may live by its partner's word, on CLOCK_BOOTTIME. */
+    /** The latest deadline that the peer has vouched for, on CLOCK_BOOTTIME. */
     private volatile long vouchedUntil = Long.MIN_VALUE;
 
     PairVouching(PairMember member, PairMonitor monitor, PacketFilter packetFilter) {
@@ -34,7 +37,11 @@ public final class PairVouching {
         this.packetFilter = packetFilter;
     }
 
-    /** Whether it has to be noted that the journal says so, and nobody is about to do that. */
+    /**
+     * Claims the task of calling {@link #recordCommit}. Returns false if the call is not needed or
+     * another caller has claimed it. A caller that gets true must finally call {@link
+     * #endRecordingCommit}.
+     */
     public boolean tryBeginRecordingCommit(RunRight peer) {
         return member.state().isLockstep()
                 && member.state().peer().equals(peer)
@@ -42,7 +49,10 @@ public final class PairVouching {
                 && recordingCommit.compareAndSet(false, true);
     }
 
-    /** Notes on the disk that the journal says that the two are in lockstep. Blocks. */
+    /**
+     * Records on disk that the cluster has committed this pair's lockstep state. This method
+     * blocks.
+     */
     public void recordCommit() throws IOException {
         member.runUnlessLeaving(() -> {
             if (member.state().isLockstep() && !member.state().lockstepCommitted()) {
@@ -56,8 +66,8 @@ public final class PairVouching {
     }
 
     /**
-     * Whether the two run in lockstep for all that is known here, by the journal's word, too, and
-     * this half could take over or go on now.
+     * Returns whether lockstep is intact and committed, and this member could currently continue
+     * without its peer.
      */
     public boolean canVouchFor(RunRight peer) {
         var state = member.state();
@@ -83,17 +93,21 @@ public final class PairVouching {
     }
 
     /**
-     * Lives without a word of this process, which is about to end, so much longer than by its
-     * partner's last word. No proof by lease is given of one of two in lockstep (safety.md 14), so
-     * its leash may be as long as it wants (22), if whoever waits until nobody lives by a word
-     * waits longer. Its output closes when its lease is over, as ever (10). Blocks.
+     * Extends the watchdog deadline beyond the time vouched for by the peer, so that the replica
+     * keeps running while the node process restarts. This method blocks.
+     *
+     * <p>The cluster never takes lease expiry as proof that a lockstep replica has terminated
+     * (safety.md 14, 22). It waits for any vouching to expire instead, and that wait must be longer
+     * than the extension. The guest's output is still blocked when its lease expires (safety.md
+     * 10).
      */
     public void keepAliveForRestart(Duration extension) throws IOException {
         var client = member.replica().qmp();
         if (client == null) {
             return;
         }
-        // It may have stood still, with this process, while the other one was let go.
+        // Recheck the connections to the peer, which may have continued alone while QEMU and this
+        // process were both paused.
         monitor.onStatusReply(false, Await.result(client.execute("query-chardev", QMP_TIMEOUT)));
         member.runUnlessLeaving(() -> {
             long vouchedDeadline = vouchedUntil;

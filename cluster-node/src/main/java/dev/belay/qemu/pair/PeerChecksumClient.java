@@ -16,7 +16,10 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.UUID;
 
-/** Has both servers hash their copies of a VM's disks, and compares the results. Blocks. */
+/**
+ * Compares a VM's local disks with their copies on the peer server. It obtains the peer's checksums
+ * from that server's {@link ChecksumProvider}. All methods block.
+ */
 final class PeerChecksumClient {
     private static final long POLL_MILLIS = 50;
     private static final long QUEUE_POLL_MILLIS = 250;
@@ -25,6 +28,7 @@ final class PeerChecksumClient {
     private final Manifest manifest;
     private final PairAddress peerAddress;
     private final List<Integer> diskIndexes;
+    /** A random ID, whose lowest bit is set if the peer does not support the fast hash. */
     private long requestId = UUID.randomUUID().getMostSignificantBits() & ~1L;
 
     PeerChecksumClient(QemuSettings settings, Manifest manifest, PairAddress peerAddress) {
@@ -34,7 +38,10 @@ final class PeerChecksumClient {
         this.diskIndexes = manifest.spec().mirroredDiskIndexes();
     }
 
-    /** Returns once the peer's queue admits the sync, or the peer stops saying otherwise. */
+    /**
+     * Waits while the sync is queued behind other syncs on the peer. Gives up waiting if the peer
+     * stops updating its queue status.
+     */
     void awaitAdmission(SyncProgressTracker progress, Runnable checkAborted) {
         if (diskIndexes.isEmpty()) {
             return;
@@ -49,11 +56,15 @@ final class PeerChecksumClient {
                 Await.sleepMillis(QUEUE_POLL_MILLIS);
             }
         } catch (IOException _) {
-            // An older peer has no queue, and the copy will report a dead one.
+            // Older Belay versions have no queue. If the peer is down, the sync itself will fail
+            // and report the error.
         }
     }
 
-    /** Starts the peer's hashing. Fails if it offers no checksums for disks of these sizes. */
+    /**
+     * Asks the peer to start computing checksums. Throws if the peer offers none, or if its disks
+     * differ in size from the local disks.
+     */
     void requestChecksums() throws IOException {
         for (var diskIndex : diskIndexes) {
             var offer = readHeader(diskIndex);
@@ -67,15 +78,14 @@ final class PeerChecksumClient {
         }
     }
 
-    /** Stops the peer's hashing. 0.2.0 does not understand this. */
+    /** Asks the peer to stop computing checksums. Belay 0.2.0 does not support this request. */
     void cancelRequest() throws IOException {
         sendRequest(diskIndexes.getFirst(), 0);
     }
 
     /**
-     * Returns where each disk's hashes differ, by the disk's number.
-     *
-     * @param endPercent the percentage at which this ends
+     * Returns the chunks whose checksums differ, by disk index.
+     * @param endPercent the progress percentage to report on completion
      */
     Map<Integer, ChunkSet> findDifferences(SyncProgressTracker progress, int endPercent, Runnable checkAborted)
             throws IOException {
@@ -98,7 +108,8 @@ final class PeerChecksumClient {
                             checkAborted.run();
                             return peer.read((long) ChecksumExchangeFile.CHECKSUMS_OFFSET + offset, length);
                         }));
-                // Checked last, because the peer may have withdrawn its answer meanwhile.
+                // Check this last, because the peer may have withdrawn its response in the
+                // meantime.
                 readHeader(peer).requireMatch(requestId, localChecksums.diskSize());
             }
         }

@@ -15,17 +15,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Whether this half and the other one still have each other. The first sign that the other one is
- * gone closes this one's output and is told, and a secondary gets ready to take over. While the
- * pair is left, nothing of it is news.
+ * Tracks whether a {@link PairMember} has lost its peer, the VM's replica on the other server. At
+ * the first sign of a loss, this class reports it. In lockstep, it also blocks a primary's output
+ * or prepares a secondary to take over. Losses are ignored once the member is leaving the pair.
  */
 public final class PeerLossHandler {
     private static final Logger log = LoggerFactory.getLogger(PeerLossHandler.class);
 
-    /** A disk that works is quicker by far, also a busy one. */
+    /** A healthy disk responds much faster, even when busy. */
     private static final Duration WRITE_PROBE_TIMEOUT = Duration.ofMillis(250);
 
-    /** Longer than it takes until a primary that is gone is known to be. */
+    /** Chosen so that the probes together outlast the time needed to detect a dead primary. */
     private static final int MAX_WRITE_PROBES = 6;
 
     private final PairMember member;
@@ -33,15 +33,18 @@ public final class PeerLossHandler {
     private final PacketFilter packetFilter;
     private final Consumer<ReplicaEvent> listener;
 
-    /** The pair is being left. Guarded by this, like the fields below. */
+    /** Guarded by {@code this}, like the fields below. */
     private boolean leaving;
 
     /**
-     * The other half is gone. Whoever says so, or closed the output, vouches for nobody any more.
+     * Once this flag or {@link #outputBlocked} is set, the member no longer confirms to its peer
+     * that lockstep is intact (see {@link PairVouching}).
      */
     private boolean lost;
 
-    /** Why a raise must not succeed any more: a loss before its end is not told. */
+    /**
+     * The reason why the current sync must fail. A loss during a sync is not reported as an event.
+     */
     private @Nullable String syncFailure;
 
     private boolean outputBlocked;
@@ -61,38 +64,34 @@ public final class PeerLossHandler {
         return leaving;
     }
 
-    /** Neither is the pair left, nor is the other half lost. */
     synchronized boolean isPaired() {
         return !leaving && !lost;
     }
 
-    /** Together, and its output was not closed for a partner that is silent. */
+    /** Returns whether the pair is intact and the peer has never been reported as unresponsive. */
     public synchronized boolean isTrusted() {
         return isPaired() && !outputBlocked;
     }
 
-    /**
-     * Does this now. Whoever leaves the pair meanwhile, or loses the other half, does so before or
-     * after it.
-     */
+    /** Runs the action atomically with respect to leaving the pair and losing the peer. */
     synchronized void runLocked(Runnable action) {
         action.run();
     }
 
     /**
-     * @param action done before anybody sees that the pair is left
+     * Marks the member as leaving.
+     * @param action runs before other threads can observe the change
      */
     synchronized void leave(Runnable action) {
         leaving = true;
         action.run();
     }
 
-    /** The guest runs over the other half's disks from here on: an earlier loss is of no matter. */
+    /** Discards an earlier loss, which is irrelevant once the guest runs on the peer's disks. */
     synchronized void clearLoss() {
         lost = false;
     }
 
-    /** Fails when a raise cannot succeed any more. */
     public synchronized void throwIfSyncFailed() {
         if (syncFailure != null) {
             throw new HypervisorException(syncFailure, true);
@@ -100,7 +99,8 @@ public final class PeerLossHandler {
     }
 
     /**
-     * Whether the other half is lost, or a raise breaks off now; its end lets the guest try again.
+     * Handles an I/O error by aborting any sync in progress. Returns true if the peer is lost or a
+     * sync has failed. The pair is then dissolved anyway, after which the guest retries its write.
      */
     synchronized boolean tryAbsorbIoError() {
         if (!member.state().isJoined() && syncFailure == null) {
@@ -109,7 +109,7 @@ public final class PeerLossHandler {
         return lost || syncFailure != null;
     }
 
-    /** The other server is not heard any more: closes the output until the pair is over. */
+    /** Blocks output until the pair is dissolved, and prepares a secondary to take over. */
     public void onPeerUnresponsive() {
         synchronized (this) {
             if (leaving || outputBlocked) {
@@ -123,8 +123,9 @@ public final class PeerLossHandler {
     }
 
     /**
-     * The other half may have taken over since an earlier process of the node closed this one's
-     * output. So the output stays closed, and it is asked anew who goes on (safety.md 23).
+     * Reports any loss recorded by the previous node process. The peer may have taken over in the
+     * meantime, so output stays blocked until the cluster decides which replica continues
+     * (safety.md 23).
      */
     void restoreFromMarker() {
         if (member.state().stage() == PairState.Stage.LEADING && Files.exists(peerLostMarker())) {
@@ -132,7 +133,7 @@ public final class PeerLossHandler {
         }
     }
 
-    /** The note is not synced: no QEMU outlives the machine. */
+    /** Writes the marker without fsync, because QEMU does not survive a machine crash either. */
     private void writePeerLostMarker() {
         if (member.state().stage() != PairState.Stage.LEADING) {
             return;
@@ -152,8 +153,8 @@ public final class PeerLossHandler {
     }
 
     /**
-     * This half stood still, and nobody here knows what the other one did meanwhile: mute, it asks
-     * who goes on.
+     * Treats a lockstep peer as lost, because it may have continued alone while this replica was
+     * paused. Output stays blocked until the cluster decides which replica continues.
      */
     public void onResumeAfterLeaseExpiry() {
         if (member.state().isLockstep()) {
@@ -161,7 +162,7 @@ public final class PeerLossHandler {
         }
     }
 
-    /** Closes the output at the first sign that the other half is gone, and tells of it. */
+    /** Reports the first loss of the peer, after blocking the output of a lockstep primary. */
     void onPeerLost(String reason) {
         var replica = member.replica();
         PairState state;
@@ -174,13 +175,13 @@ public final class PeerLossHandler {
                 return;
             }
             lost = true;
-            // A secondary has been mute since it became one.
+            // A secondary's output is blocked from the start.
             if (state.isLockstep() && !state.isSecondary()) {
                 packetFilter.mute(replica.taps());
                 writePeerLostMarker();
             }
         }
-        // First of all: clients wait for what comes of it.
+        // Report first, because clients are waiting for the resulting decision.
         var event = new ReplicaEvent.PeerLost(replica.runRight(), state.peer(), reason);
         if (state.isLockstep() && state.isSecondary()) {
             Thread.ofVirtual()
@@ -194,8 +195,10 @@ public final class PeerLossHandler {
     }
 
     /**
-     * A secondary that cannot write loses its primary, too. That one may be well: it says so itself
-     * in a moment, and were it too late, the guest would have to start anew.
+     * Delays a secondary's report while its disk is not writable, because a local disk failure has
+     * the same symptoms as a lost primary. The replica that reports first continues alone
+     * (safety.md 7), so the delay gives priority to a healthy primary. If the broken secondary were
+     * selected instead, the guest would have to restart.
      */
     private void reportWhenDiskIsWritable(ReplicaEvent event) {
         int attempts = 0;
@@ -210,7 +213,10 @@ public final class PeerLossHandler {
         }
     }
 
-    /** Has a secondary get ready to take over: the journal need not have picked it for that. */
+    /**
+     * Prepares a secondary to take over. The preparation is safe even if the cluster then selects
+     * the primary.
+     */
     private void prepareTakeoverAsync() {
         var state = member.state();
         if (state.isLockstep() && state.isSecondary()) {

@@ -8,7 +8,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
-/** Checks in the background that the other server's disk responds. */
+/** Checks in the background that a disk on the peer server responds to reads. */
 final class PeerProbe {
     private static final int SECTOR_BYTES = 512;
     private static final Executor DELAYED_EXECUTOR =
@@ -18,12 +18,19 @@ final class PeerProbe {
     private final Supplier<JsonNode> nbdNodeOptions;
     private CompletableFuture<Boolean> pendingRead = CompletableFuture.completedFuture(false);
 
-    /** Probes the export that these options of QEMU's NBD driver name. */
+    /**
+     * Creates a probe.
+     * @param nbdNodeOptions supplies the disk's NBD address, in the format of QEMU's {@code
+     * blockdev-add}
+     */
     PeerProbe(Supplier<JsonNode> nbdNodeOptions) {
         this.nbdNodeOptions = nbdNodeOptions;
     }
 
-    /** Returns whether a read has succeeded since the last call, and starts the next one. */
+    /**
+     * Returns whether a read has succeeded since the last call, and starts another read if none is
+     * pending.
+     */
     boolean hasResponded() {
         if (!pendingRead.isDone()) {
             return false;

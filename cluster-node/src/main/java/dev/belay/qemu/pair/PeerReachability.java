@@ -7,13 +7,16 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.time.Duration;
 
-/** QEMU connects with its main loop; one that waits for a dead host would stop the guest. */
+/**
+ * Checks that a peer is reachable before QEMU connects to it. QEMU connects on its main loop, so
+ * waiting for a dead host would stall the guest.
+ */
 final class PeerReachability {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(3);
 
     private PeerReachability() {}
 
-    /** Fails when the other server's disks cannot be connected to. Blocks. */
+    /** Throws if the peer's NBD port does not accept connections. This method blocks. */
     static void check(PairAddress peerAddress) {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(peerAddress.host(), peerAddress.nbdPort()), (int) CONNECT_TIMEOUT.toMillis());

@@ -19,13 +19,16 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** A primary's way out of its pair, or from its mirror, from wherever it is. Blocks. */
+/**
+ * Detaches a primary from its peer on another server, so that the guest continues alone. The peer
+ * is either a lockstep secondary or a disk mirror. All methods block.
+ */
 public final class PrimaryDetacher {
     private static final Duration JOB_END_TIMEOUT = Duration.ofSeconds(15);
     private static final Duration RESUME_TIMEOUT = Duration.ofSeconds(15);
     private static final Duration AUTO_RESUME_WAIT = Duration.ofMillis(300);
 
-    /** Where QEMU leaves a guest that it does not resume by itself. */
+    /** The statuses from which QEMU does not resume a guest automatically. */
     private static final Set<String> PAUSED_STATUSES = Set.of("io-error", "paused", "postmigrate");
 
     private final PairQmp qmp;
@@ -51,13 +54,14 @@ public final class PrimaryDetacher {
     }
 
     /**
-     * Makes it an ordinary running replica, from any step of a raise or from lockstep. May be
-     * repeated after any failure in between.
-     *
-     * @param unblockOutput before the packets that were held for the secondary are let go
+     * Turns the primary into a standalone running replica. This works both in lockstep and at any
+     * point during a sync, and can be retried after a failure.
+     * @param unblockOutput unblocks the guest's network output. It runs before QEMU releases the
+     * packets that were waiting to be compared.
      */
     public void detach(LapTimer laps, Await.Step unblockOutput) throws IOException {
-        // Else QEMU's main loop may wait for a secondary that hangs, and answer nothing.
+        // Close the peer's connections first, because QEMU's main loop may block on a hung
+        // secondary and stop responding.
         qmp.yank(this::isPeerConnection);
         var migrationStatus = MigrationCanceler.cancelAndWait(qmp);
         if (isLibvirtVm) {
@@ -86,7 +90,7 @@ public final class PrimaryDetacher {
         laps.lap("resumed the guest without lockstep");
         for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
             qmp.deleteNodes(PairCommand.primaryNodeNames(diskIndex, peerEpoch));
-            // Of a copy that broke off; the next one compares anew.
+            // An aborted sync leaves this bitmap behind. The next sync compares the disks again.
             qmp.tryRun(
                     "block-dirty-bitmap-remove",
                     PairQmp.bitmapRef(QemuCommand.localCopyName(diskIndex, localEpoch), PairCommand.diffBitmapName(peerEpoch)),
@@ -103,8 +107,9 @@ public final class PrimaryDetacher {
     }
 
     /**
-     * With the guest paused, which ends what it writes: a mirror that ends while a write still
-     * waits for it corrupts QEMU's memory (11.1: the write settles in the job's freed bitmap).
+     * Pauses the guest to drain its writes, and then cancels the sync jobs. If a mirror job ends
+     * while a write is waiting for it, QEMU 11.1 corrupts its memory: the write updates the job's
+     * freed bitmap.
      */
     private void cancelSyncJobs() {
         var jobs = qmp.jobs().keySet();
@@ -157,7 +162,7 @@ public final class PrimaryDetacher {
                     node ->
                             node.equals(PairCommand.replicationNodeName(diskIndex, peerEpoch))
                                     || node.equals(PairCommand.remoteNodeName(diskIndex, peerEpoch)));
-            // No write is acknowledged between here and the change to the leg.
+            // No write is acknowledged between this point and the switch to the local copy.
             if (hasBitmaps) {
                 qmp.addBitmap(localNode, missedWritesBitmap);
                 qmp.mergeBitmaps(quorum, coveringBitmaps, localNode, missedWritesBitmap);
@@ -165,7 +170,8 @@ public final class PrimaryDetacher {
             qmp.reopen(diskIndex, localNode);
         }
         if (hasBitmaps && qmp.bitmaps(localNode).contains(missedWritesBitmap)) {
-            // What was refused meanwhile is on this disk, and may never be written again.
+            // Merge again. A write that was reported as failed after the first merge has still
+            // changed the local disk, and might never be retried.
             qmp.mergeBitmaps(quorum, coveringBitmaps, localNode, missedWritesBitmap);
         }
     }
@@ -177,7 +183,7 @@ public final class PrimaryDetacher {
         }
     }
 
-    /** QEMU resumes the guest by itself, unless a write had failed meanwhile. */
+    /** Waits until the guest runs. QEMU resumes it automatically unless a write has failed. */
     private void awaitRunning() {
         var startNanos = TimeMark.now();
         var resumed =
@@ -197,7 +203,10 @@ public final class PrimaryDetacher {
         }
     }
 
-    /** A panic or the guest's own end is told elsewhere, and nothing to wait for. */
+    /**
+     * Returns whether the guest has run again. A panic or shutdown counts too, and is reported
+     * elsewhere.
+     */
     private static boolean hasResumed(String status) {
         return Set.of("running", "guest-panicked", "shutdown").contains(status);
     }

@@ -7,17 +7,18 @@ import java.util.Map;
 import java.util.function.Predicate;
 
 /**
- * Takes a lost child out of a quorum of two, which as it is refuses even the flush that precedes
- * every change. It cannot have fewer children than votes, hence the stand-in.
+ * Swaps a placeholder in for a failed child of a QEMU quorum block node, which writes to two disk
+ * copies. While the failed child is attached, the node fails the flush that precedes every change
+ * to the block graph. The child cannot simply be removed, because the node must have at least as
+ * many children as its vote threshold.
  */
 final class QuorumChildReplacer {
     private QuorumChildReplacer() {}
 
     /**
-     * May be repeated after any failure in between.
-     *
-     * @param nodes as {@link PairQmp#nodes} has just told them
-     * @param isLost by the names of their nodes
+     * Replaces the lost child. This method can be retried after a failure.
+     * @param nodes a current result of {@link PairQmp#nodes}
+     * @param isLost selects lost children by node name
      */
     static void replaceLostChild(
             PairQmp qmp,

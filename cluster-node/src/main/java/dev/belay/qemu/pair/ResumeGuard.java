@@ -17,23 +17,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes QEMU refuse {@code virsh resume} until a migration is decided (safety.md 24). Blocks.
+ * Makes the QEMU of a libvirt-managed VM refuse {@code virsh resume} until the cluster has decided
+ * which side of a migration continues (safety.md 24). All methods block.
  *
  * <p>A migration leaves all block nodes inactive on both sides, and QEMU resumes a guest only if it
- * can activate them. The guard is a node whose activation always fails. It lives in QEMU, so it
- * also holds while the node process is down.
+ * can activate them. The guard is a block node whose activation always fails. It is part of QEMU,
+ * so it remains effective while Belay's process is down.
  */
 record ResumeGuard(PairQmp qmp) {
     private static final Logger log = LoggerFactory.getLogger(ResumeGuard.class);
     private static final String NODE = "belay-is-migrating";
 
-    /** Every QEMU may read this file, and it never leaves the page cache because it is in use. */
+    /**
+     * With {@code x-check-cache-dropped}, activation fails if the file is still in the page cache.
+     * The dynamic linker is always cached, and every QEMU process has permission to read it.
+     */
     private static final String ALWAYS_CACHED_FILE = "/lib64/ld-linux-x86-64.so.2";
 
     private static final long POLL_MILLIS = 20;
     private static final Duration FINALIZE_TIMEOUT = Duration.ofSeconds(1);
 
-    /** The running {@link #cancelDeferredResumes} of each target. */
+    /** The running {@link #cancelDeferredResumes} task of each migration target. */
     private static final Map<QmpClient, CompletableFuture<Void>> CANCEL_TASKS =
             new ConcurrentHashMap<>();
 
@@ -72,8 +76,9 @@ record ResumeGuard(PairQmp qmp) {
     }
 
     /**
-     * Clears the resume requests that a target saves for the guest's arrival. Since QEMU 10.0, one
-     * that then meets the guard leaves the target unusable.
+     * Cancels resume requests until the guest has arrived. While a migration is incoming, QEMU
+     * accepts such a request and runs it on arrival. The guard would then make it fail, which
+     * leaves the target unusable in QEMU 10.0 and later.
      */
     private void cancelDeferredResumes() {
         while (Await.sleepMillis(POLL_MILLIS)) {
@@ -89,7 +94,7 @@ record ResumeGuard(PairQmp qmp) {
         }
     }
 
-    /** Lets a guest that has arrived be resumed. May be repeated. */
+    /** Removes the guard after the guest has arrived. This method is idempotent. */
     void removeFromTarget() {
         var cancelTask = CANCEL_TASKS.get(qmp.client());
         if (cancelTask != null) {
@@ -99,7 +104,7 @@ record ResumeGuard(PairQmp qmp) {
         qmp.deleteNodes(List.of(NODE));
     }
 
-    /** Lets the source be resumed once its migration has ended. May be repeated. */
+    /** Removes the guard after the outgoing migration has ended. This method is idempotent. */
     void removeFromSource() {
         qmp.deleteNodes(List.of(NODE));
         if (!Await.until(FINALIZE_TIMEOUT, this::isFinalized)) {
@@ -108,8 +113,8 @@ record ResumeGuard(PairQmp qmp) {
     }
 
     /**
-     * Frees a source whose migration failed in its last step. If activation fails then, QEMU 11.1
-     * stays in a state that only a completed migration leaves.
+     * Recovers a source whose migration failed in its last step. If activation fails at that point,
+     * QEMU 11.1 is stuck in a state that it leaves only by completing a migration.
      */
     private void migrateToNullSink() {
         log.warn(

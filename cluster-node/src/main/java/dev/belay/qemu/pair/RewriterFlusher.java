@@ -12,10 +12,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * TCP segments that came for a guest while a checkpoint paused it. QEMU's filter-rewriter keeps
- * them, and hands them on only after the next one that passes it (net/filter-rewriter.c, up to
- * 11.1). A client that awaits an answer sends none before TCP repeats its request, 200 ms later. So
- * once the guest goes on its card gets a segment that is for nobody, which QEMU itself drops there.
+ * Flushes the TCP segments that are stuck in QEMU after a lockstep checkpoint. QEMU's
+ * filter-rewriter queues incoming segments while the guest is paused, and forwards them only when
+ * another segment arrives (net/filter-rewriter.c in QEMU 11.1 and earlier). A client that is
+ * waiting for a response sends nothing until TCP retransmits, 200 ms later. When the guest resumes,
+ * this class therefore sends a dummy segment to each NIC. QEMU drops that segment before it reaches
+ * the guest.
  */
 final class RewriterFlusher {
     private static final Logger log = LoggerFactory.getLogger(RewriterFlusher.class);
@@ -23,10 +25,10 @@ final class RewriterFlusher {
     private static final int AF_PACKET = 17;
     private static final int MSG_DONTWAIT = 0x40;
 
-    /** Of a sockaddr_ll, of which sending needs the family and the device. */
+    /** The size of a sockaddr_ll. Sending needs only its family and device fields. */
     private static final int ADDRESS_BYTES = 20;
 
-    /** An acknowledgement from 192.0.2.1 to 192.0.2.2, which nobody has (RFC 5737). */
+    /** A TCP ACK from 192.0.2.1 to 192.0.2.2, which are reserved addresses (RFC 5737). */
     private static final byte[] DUMMY_SEGMENT =
             HexFormat.of()
                     .parseHex(
@@ -35,7 +37,7 @@ final class RewriterFlusher {
                                     + "4500002800000000010635cdc0000201c0000202"
                                     + "0009000900000000000000005010000000000000");
 
-    /** One for all taps, as long as this process lives: the kernel takes long to close one. */
+    /** Shared by all taps for the life of the process, because closing a packet socket is slow. */
     private static final Optional<KernelSocket> SOCKET = open();
 
     private final List<String> taps;
@@ -46,7 +48,7 @@ final class RewriterFlusher {
 
     private static Optional<KernelSocket> open() {
         try {
-            // Of no protocol: it hears nothing.
+            // With protocol 0, the socket receives nothing.
             return Optional.of(KernelSocket.open(AF_PACKET, 0));
         } catch (IOException e) {
             log.warn(
@@ -56,7 +58,10 @@ final class RewriterFlusher {
         }
     }
 
-    /** The guest goes on. Does not block; what fails TCP makes good. */
+    /**
+     * Sends the dummy segment without blocking. Call this when the guest resumes. A failure only
+     * delays the client until it retransmits.
+     */
     void flush() {
         SOCKET.ifPresent(socket -> {
             for (var tap : taps) {

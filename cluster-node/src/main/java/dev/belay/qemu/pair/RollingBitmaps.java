@@ -12,12 +12,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks the writes that a mirror or secondary could lose in a power cut (safety.md 28).
+ * Tracks the writes that the peer (a mirror or lockstep secondary) could lose in a power cut
+ * (safety.md 28).
  *
- * <p>Two bitmaps on the quorum node both record each write when it ends. After a flush of the peer,
- * one is cleared; the other still has everything since before that flush began. So together they
- * always cover what is not durable there. {@link FlushCounter} detects a copy that lost more.
- * Blocks.
+ * <p>Every completed write is recorded in two bitmaps on QEMU's quorum block node, which writes to
+ * both servers. After each flush of the peer's disk, the older bitmap is cleared. The other bitmap
+ * was last cleared before the flush began, so it still covers every write that may not be durable
+ * on the peer. {@link FlushCounter} detects a peer that has lost flushed writes too. All methods
+ * block.
  */
 final class RollingBitmaps {
     private static final Logger log = LoggerFactory.getLogger(RollingBitmaps.class);
@@ -25,7 +27,10 @@ final class RollingBitmaps {
 
     private RollingBitmaps() {}
 
-    /** For a quorum node that has not seen a write yet. */
+    /**
+     * Returns the commands that add the bitmaps to a quorum node. Run them before the node receives
+     * its first write.
+     */
     static Stream<PairQmp.Command> createCommands(String quorum) {
         return BITMAP_NAMES.stream()
                 .map(name ->
@@ -33,13 +38,18 @@ final class RollingBitmaps {
                                 "block-dirty-bitmap-add", PairQmp.bitmapRef(quorum, name)));
     }
 
-    /** Returns the bitmaps that cover what the peer may lack, or none if that is unknown. */
+    /**
+     * Returns the bitmaps needed to resync the peer, or an empty list if tracking is incomplete.
+     */
     static List<String> coveringBitmaps(PairQmp qmp, String quorum) {
         var bitmaps = qmp.bitmaps(quorum);
         return bitmaps.containsAll(BITMAP_NAMES) ? bitmaps : List.of();
     }
 
-    /** Returns when the pair ends. One thread per primary. */
+    /**
+     * Periodically flushes the peer and clears a bitmap until the pair ends. Run this on a single
+     * thread per primary.
+     */
     static void keepRolling(PairMember member, Duration interval) {
         while (Await.sleepMillis(interval.toMillis())
                 && member.replica().isRunningOrExitUnreported()
@@ -52,7 +62,8 @@ final class RollingBitmaps {
                     }
                 }
             } catch (IOException | RuntimeException e) {
-                // The bitmaps only grow meanwhile. A lost peer is detected elsewhere.
+                // This is safe, because the bitmaps just keep growing. A lost peer is detected
+                // elsewhere.
                 log.debug("{} could not flush its peer's disks", member.replica().runRight(), e);
             }
         }
@@ -63,7 +74,8 @@ final class RollingBitmaps {
         var quorum = PairCommand.quorumNodeName(diskIndex, member.state().peer().epoch());
         var dirtyBytes = qmp.dirtyBytes(quorum);
         if (!dirtyBytes.keySet().containsAll(BITMAP_NAMES)) {
-            // 0.2.0 started this pair. The second bitmap says that the first has seen a flush.
+            // This pair was started by Belay 0.2.0, which created no bitmaps. Tracking is complete
+            // only after a flush, so the second bitmap is added then to record that fact.
             qmp.addBitmap(quorum, BITMAP_NAMES.getFirst());
             if (tryFlushPeer(member, diskIndex)) {
                 qmp.addBitmap(quorum, BITMAP_NAMES.getLast());
@@ -78,18 +90,22 @@ final class RollingBitmaps {
         }
     }
 
-    /** Whether every write that ended before this call is durable on the peer. */
+    /**
+     * Flushes the peer's disk, and returns whether every write completed before this call is
+     * durable there.
+     */
     private static boolean tryFlushPeer(PairMember member, int diskIndex) throws IOException {
         try (var peer = member.openPeerDisk(diskIndex)) {
             peer.flush();
         } catch (NbdClient.DiskError e) {
-            // Linux reports lost writes only once, so the guest's own flush may succeed.
+            // Report the loss here. Linux returns a writeback error only once, so the guest's next
+            // flush may succeed despite the lost writes.
             member.peerLoss().onPeerLost("a flush of its disk failed");
             throw e;
         }
         new FlushCounter(member.replica().files(), member.state().peer().epoch())
                 .increment(member.state().address());
-        // In lockstep QEMU acknowledges a write that the secondary missed.
+        // In lockstep, QEMU acknowledges a write even if it failed on the secondary.
         boolean peerMissedWrite =
                 member.state().isLockstep()
                         && member.qmp().run("query-xen-replication-status").path("error").asBoolean();

@@ -4,17 +4,15 @@ import dev.belay.decision.SyncStage;
 import java.util.function.BiConsumer;
 
 /**
- * Who hears how far a raise is.
- *
- * @param progressListener each stage and percent once
- * @param estimator of what is being copied
+ * The state shared by all stages of a sync, which copies a VM's disks or memory to another server.
+ * @param progressListener is called whenever the stage or the percentage changes
+ * @param ticket the sync's place in the queue of bulk transfers
  */
 public record SyncContext(BiConsumer<SyncStage, Integer> progressListener, CopyTimeEstimator estimator, SyncTicket ticket) {
     void reportProgress(SyncStage stage, int percent) {
         progressListener.accept(stage, percent);
     }
 
-    /** The same pace, told to somebody else. */
     public SyncContext withProgressListener(BiConsumer<SyncStage, Integer> listener) {
         return new SyncContext(listener, estimator, ticket);
     }

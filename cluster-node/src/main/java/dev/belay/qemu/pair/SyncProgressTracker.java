@@ -6,8 +6,8 @@ import dev.belay.replica.HypervisorException;
 import java.time.Duration;
 
 /**
- * Tells each percent of one stage once, and how long it will take; notices when nothing is copied
- * any more.
+ * Tracks one stage of a disk or memory sync. It reports changes in the percentage, updates the time
+ * estimate, and detects stalls.
  */
 final class SyncProgressTracker {
     private final SyncStage stage;
@@ -19,8 +19,9 @@ final class SyncProgressTracker {
     private TimeMark lastAdvanceNanos = TimeMark.now();
 
     /**
-     * @param stallTimeout so long without a step it bears
-     * @param laterStageBytes so many bytes are copied when this stage is over
+     * Creates a tracker.
+     * @param stallTimeout how long the copy may make no progress
+     * @param laterStageBytes the bytes that remain to be copied after this stage
      */
     SyncProgressTracker(SyncStage stage, Duration stallTimeout, SyncContext context, long laterStageBytes) {
         this.stage = stage;
@@ -40,25 +41,21 @@ final class SyncProgressTracker {
         }
     }
 
-    /** What is told from here on is another count. */
+    /** Restarts stall detection. Call this when a new phase begins. */
     void resetStallTimer() {
         lastPosition = -1;
         lastAdvanceNanos = TimeMark.now();
     }
 
-    /**
-     * Fails when {@code doneBytes} has not grown for long.
-     *
-     * @param remainingBytes bytes, like those
-     */
+    /** Records progress, and throws if the byte count has not changed within the stall timeout. */
     void recordProgress(long doneBytes, long remainingBytes) {
         recordProgress(doneBytes, doneBytes, remainingBytes);
     }
 
     /**
-     * The same where there is not always something to copy.
-     *
-     * @param position which must grow; it does so fast where there is nothing
+     * Records the progress of work that can advance without copying bytes, such as skipping the
+     * holes in a sparse file.
+     * @param position a value that changes whenever the work advances; used only to detect stalls
      */
     void recordProgress(long position, long doneBytes, long remainingBytes) {
         context.estimator().recordProgress(doneBytes, remainingBytes + laterStageBytes, Duration.ofNanos(System.nanoTime()));
@@ -68,7 +65,7 @@ final class SyncProgressTracker {
         }
     }
 
-    /** Returns false once {@code position} has been the same for too long. */
+    /** Returns false once the position has been unchanged for longer than the stall timeout. */
     boolean isAdvancing(long position) {
         if (position != lastPosition) {
             lastPosition = position;
@@ -81,7 +78,7 @@ final class SyncProgressTracker {
         context.estimator().reportQueuedBehind(jobsAhead);
     }
 
-    /** Blocks until this server's queue admits the work. */
+    /** Blocks while the sync is queued behind other bulk transfers on this server. */
     void awaitAdmission(Runnable checkAborted) {
         context.ticket()
                 .await(jobsAhead -> {

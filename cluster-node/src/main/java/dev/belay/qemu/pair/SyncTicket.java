@@ -8,10 +8,11 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * A sync's place in one server's queue. It is taken only if the sync turns out to be large.
+ * A disk sync's slot in one server's queue of bulk transfers. The slot is acquired only if the sync
+ * turns out to be large.
  *
  * <p>A sync first waits in the receiver's queue, then in the sender's. Each server has a separate
- * queue for what it receives, so servers that send to each other cannot deadlock.
+ * queue for incoming syncs, so servers that send to each other cannot deadlock.
  */
 public final class SyncTicket implements AutoCloseable {
     private final BulkQueue queue;

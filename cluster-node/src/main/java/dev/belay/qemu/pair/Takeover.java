@@ -32,19 +32,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Makes a secondary an ordinary replica. Blocks.
+ * Promotes a lockstep secondary to a standalone replica. All methods block.
  *
- * <p>Most of it is done from the moment that its primary is lost, while the journal picks who goes
- * on: until that has picked this one, its guest stands still and nobody hears it. If it picks the
- * primary, this one is killed, as it would be anyway, and its disks are copied anew.
+ * <p>Most of the work starts as soon as the primary is lost, while the cluster is still deciding
+ * which replica continues. Until the secondary is selected, its guest stays paused and its output
+ * is blocked. If the primary is selected, the secondary is killed and its disks are synced again,
+ * so the preparation does no harm.
  *
- * <p>Clients wait meanwhile. QEMU's monitor reads its commands byte by byte, some 20 us each, so as
- * little is asked as will do.
+ * <p>Clients wait during a takeover. QEMU's monitor reads commands one byte at a time, at about 20
+ * microseconds per byte, so this class sends as few commands as possible.
  */
 public final class Takeover {
     private static final Logger log = LoggerFactory.getLogger(Takeover.class);
 
-    /** A slow disk holds up QEMU's main loop after the takeover, for as long as it takes. */
+    /** A slow disk can block QEMU's main loop for a long time after the takeover. */
     private static final Duration TAKEOVER_TIMEOUT = Duration.ofMinutes(2);
 
     private static final Duration GUEST_START_TIMEOUT = Duration.ofSeconds(30);
@@ -56,8 +57,8 @@ public final class Takeover {
             List.of(new Command("query-migrate"), new Command("query-status"));
 
     /**
-     * Stops the guest at once: mostly QEMU has started it by then. Otherwise it is held when it
-     * runs.
+     * These commands end lockstep, which makes QEMU start the guest, and then pause the guest at
+     * once. If QEMU starts the guest only after the "stop", a later status check pauses it.
      */
     private static final List<Command> TAKEOVER_COMMANDS =
             Stream.concat(
@@ -72,20 +73,23 @@ public final class Takeover {
     private final int nicCount;
     private final int diskCount;
 
-    /** Held by whoever is at work. */
     private final ReentrantLock lock = new ReentrantLock();
 
-    /** Once its guest is held, and may be let go. Guarded by work. */
+    /** Set once the preparation is complete and the guest may be resumed. Guarded by the lock. */
     private @Nullable OverlayMerge preparedMerge;
 
-    /** Guarded by work. */
+    /** Guarded by the lock. */
     private boolean isClosed;
 
-    /** From the first try on only QEMU knows how far it has come. Guarded by work. */
+    /**
+     * Whether preparation has been attempted. A retry must query QEMU to find out how far that
+     * attempt got. Guarded by the lock.
+     */
     private boolean hasStarted;
 
     /**
-     * @param lockstepObserved whether its QEMU told this process that it is in lockstep
+     * Creates a takeover without starting it.
+     * @param lockstepObserved whether QEMU has reported to this process that it is in lockstep
      */
     Takeover(Replica replica, PairQmp qmp, DiskCopyFiles diskCopies, BooleanSupplier lockstepObserved) {
         this.replica = replica;
@@ -96,7 +100,7 @@ public final class Takeover {
         this.diskCount = replica.manifest().spec().disks().size();
     }
 
-    /** Does what need not wait for the journal. */
+    /** Performs the steps that do not depend on which replica the cluster selects. */
     void prepare() throws IOException {
         var laps = new LapTimer();
         lock.lock();
@@ -112,13 +116,15 @@ public final class Takeover {
     }
 
     /**
-     * Does it unless it is done, also after any failure in between. Whoever comes second waits.
+     * Prepares the takeover unless it is already prepared, and can be retried after a failure. The
+     * caller must hold the lock.
      *
-     * <p>By itself QEMU writes a disk's overlays back into its leg, and at the end of that has the
-     * guest write straight into the leg. Nobody may start from the overlays after that: they would
-     * be written over newer bytes. So the guest is held until the mark is gone that says to do so,
-     * however long its disk takes; what has to be written is what came since the last checkpoint.
-     * Only until it is held, some ms that nobody hears, it may run ahead.
+     * <p>Each disk has overlay files that hold the writes since the last checkpoint. When lockstep
+     * ends, QEMU merges them into the disk and then lets the guest write to the disk directly. If
+     * QEMU crashes during the merge, a marker file ensures that the merge is repeated when the VM
+     * next starts. Repeating it would overwrite any direct writes, so the guest stays paused until
+     * the marker is removed, however long that takes. The guest may run for a few milliseconds
+     * before it is paused, but its output is blocked.
      */
     private OverlayMerge prepare(LapTimer laps) throws IOException {
         if (isClosed) {
@@ -130,19 +136,21 @@ public final class Takeover {
         }
         GuestPriority.boost(replica);
         var longTimeoutQmp = qmp.withTimeout(TAKEOVER_TIMEOUT);
-        // Nobody else ends its lockstep, so it need not be asked at first.
+        // Only this class ends lockstep, so the first attempt need not query QEMU.
         var merge = new OverlayMerge(longTimeoutQmp, !hasStarted && lockstepObserved.getAsBoolean());
         hasStarted = true;
         lockOutPrimary(longTimeoutQmp);
-        // Only now: reopening waits for requests, and a dead primary may have sent half of one.
+        // This must follow the lockout, because enabling flushes waits for the requests in flight,
+        // and a dead primary may have left a request incomplete.
         UnflushedOverlays.enableFlushes(replica, diskCopies.paths(), longTimeoutQmp);
         merge.writeMarkers();
         laps.lap("locked out the other server");
         merge.pauseGuest(endLockstep(longTimeoutQmp, merge.isInLockstep));
         laps.lap("took over");
-        // Looked at once more: QEMU promises nowhere that it had started the guest by then.
+        // Check again, because QEMU may have started the guest only after the previous check.
         merge.pauseGuest(longTimeoutQmp.status());
-        // Not before its guest is held: that, and its closed output, keep it from being heard.
+        // Attach to the bridges only now, when both the pause and the packet filter keep the guest
+        // from transmitting.
         Await.runConcurrently(merge::awaitMerged, replica::attachTapsToBridges);
         laps.lap("committed the latest writes to disk");
         preparedMerge = merge;
@@ -150,9 +158,9 @@ public final class Takeover {
     }
 
     /**
-     * The journal has picked it. May be repeated after any failure in between.
-     *
-     * @param unblockOutput lets out what its guest sends
+     * Completes the takeover after the cluster has selected this replica. This method can be
+     * retried after a failure.
+     * @param unblockOutput unblocks the guest's network output
      */
     public List<Timing> finish(Await.Step unblockOutput) throws IOException {
         lock.lock();
@@ -169,15 +177,17 @@ public final class Takeover {
         unblockOutput.run();
         merge.resumeGuest();
         replica.tpmSaver().onTakeover();
-        // The benchmark reads it: on the way to the arbiter's report this would seem later.
+        // The failover benchmark uses the timestamp of this log line, because the cluster records
+        // the takeover only later.
         log.info("{} is now serving clients", replica.runRight());
         laps.lap("unblocked network output and resumed the guest");
         announce(qmp.withTimeout(TAKEOVER_TIMEOUT), nicCount);
-        // Nobody waits for it any more, and what follows may take long.
+        // Clients are no longer waiting, and the remaining steps may be slow.
         GuestPriority.reset(replica);
         merge.blockIfMergeFailed();
         removeLockstepNodes(qmp);
-        // An open file there would tie QEMU to the local disk.
+        // Close the flush counter's file, because keeping it open would make QEMU depend on the
+        // local disk.
         qmp.deleteNodes(List.of(FlushCounter.EXPORT_NAME));
         diskCopies.discardOverlays(replica.manifest().spec(), replica.runRight().epoch());
         laps.lap("released the temporary lockstep disk buffers");
@@ -185,8 +195,9 @@ public final class Takeover {
     }
 
     /**
-     * Its replica has ended. Returns when nothing of this touches the VM's files any more, which
-     * are another's soon; fails when a disk keeps it.
+     * Waits until the takeover has stopped accessing the VM's files, so that another replica can
+     * use them. Call this after the replica has exited. Throws if the takeover is stuck on disk
+     * I/O.
      */
     void close() {
         try {
@@ -211,15 +222,19 @@ public final class Takeover {
                 true);
     }
 
-    /** Cuts it off from its primary, whichever of them goes on. */
+    /**
+     * Disconnects the secondary from its primary. This is needed no matter which replica continues.
+     */
     private void lockOutPrimary(PairQmp longTimeoutQmp) throws IOException {
         Await.runConcurrently(
-                // Without it QEMU would go on waiting for a primary that hangs or is cut off.
+                // Otherwise QEMU would keep waiting for a hung or unreachable primary.
                 () -> qmp.yankMigration(idsForAllNics(PairCommand::secondaryChardevs)),
                 () -> {
-                    // A primary that is not dead yet can write into the leg through it.
+                    // A primary that is still alive could write to the disk copy through the NBD
+                    // server.
                     qmp.tryRun("nbd-server-stop", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
-                    // What leads to the primary; from here on its tap alone keeps it mute.
+                    // Remove the redirectors to the primary. From now on, output is blocked only at
+                    // the tap.
                     longTimeoutQmp.removeObjects(idsForAllNics(PairCommand::secondaryObjects));
                 });
     }
@@ -228,7 +243,7 @@ public final class Takeover {
         return IntStream.range(0, nicCount).mapToObj(ids).flatMap(List::stream).toList();
     }
 
-    /** Returns how the guest is. */
+    /** Ends lockstep, waits for QEMU to leave it, and returns the guest's run state. */
     private String endLockstep(PairQmp qmp, boolean isInLockstep) {
         var status = runAndGetStatus(qmp, isInLockstep ? TAKEOVER_COMMANDS : STATUS_COMMANDS);
         var deadline = TimeMark.after(GUEST_START_TIMEOUT);
@@ -246,21 +261,27 @@ public final class Takeover {
         return status;
     }
 
-    /** Asks all of it without waiting for answers in between; the last two are LOOK. */
+    /**
+     * Runs the commands, which must end with {@link #STATUS_COMMANDS}. Returns {@code colo} if QEMU
+     * is still in lockstep, and otherwise the guest's run state.
+     */
     private static String runAndGetStatus(PairQmp qmp, List<Command> commands) {
         var replies = qmp.runAll(commands.stream());
         var migration = replies.get(replies.size() - 2).path("status").asText();
         return migration.equals("colo") ? migration : replies.getLast().path("status").asText();
     }
 
-    /** Or panicked, powered off or stopped for a disk: that is the guest's, and is told. */
+    /**
+     * Returns whether lockstep has ended, even if the guest has panicked, powered off or paused on
+     * an I/O error. Those states are reported elsewhere.
+     */
     private static boolean hasLeftLockstep(String status) {
         return !status.equals("colo")
                 && !status.equals("inmigrate")
                 && !status.equals("finish-migrate");
     }
 
-    /** The switches learn where the guest is now. */
+    /** Announces the guest's new location to the network switches. */
     public static void announce(PairQmp qmp, int nicCount) {
         if (nicCount > 0) {
             qmp.run(
@@ -286,8 +307,8 @@ public final class Takeover {
     }
 
     /**
-     * Which disks' overlays are still above their legs (safety.md 18), and the guest that must not
-     * run ahead.
+     * Tracks the disks whose overlays are not merged yet (safety.md 18), and keeps the guest paused
+     * during the merge.
      */
     private final class OverlayMerge {
         private final PairQmp qmp;
@@ -302,7 +323,10 @@ public final class Takeover {
             this.isInLockstep = isInLockstep;
         }
 
-        /** Before the takeover. What already was written back is never marked again. */
+        /**
+         * Writes the marker files that record which disks have unmerged overlays. Call this before
+         * lockstep ends. A retry skips the disks that are already merged.
+         */
         private void writeMarkers() throws IOException {
             isInLockstep = isInLockstep || qmp.migrationStatus().equals("colo");
             var nodes = isInLockstep ? Map.<String, Map<String, String>>of() : qmp.nodes();
@@ -317,12 +341,15 @@ public final class Takeover {
             return spec.checkpointedDiskIndexes().stream().filter(filter::test).map(spec.disks()::get);
         }
 
-        /** One that panicked or waits for a disk does nothing. */
+        /**
+         * Pauses a running guest. A guest that has panicked or is waiting for a disk is already
+         * stopped.
+         */
         private void pauseGuest(String status) {
             if (status.equals("running")) {
                 qmp.run("stop");
             }
-            // Also when an earlier attempt, or process of the node, did so.
+            // An earlier attempt or node process may have paused the guest.
             isGuestPaused |= status.equals("running") || status.equals("paused");
         }
 
@@ -333,7 +360,7 @@ public final class Takeover {
             }
         }
 
-        /** Until none is left that may still be written back. */
+        /** Waits until every merge has completed or failed. */
         private void awaitMerged() throws IOException {
             for (var lastLogNanos = TimeMark.now(); !unmergedDisks.isEmpty(); ) {
                 if (!replica.isRunning()) {
@@ -362,9 +389,9 @@ public final class Takeover {
         }
 
         /**
-         * What cannot be written back stays above the disks until this replica's end, and its guest
-         * runs on that. So does this: there is nothing to be tried again, and it cannot be one of
-         * two.
+         * If any merge has failed, blocks until the replica exits. The guest keeps running on the
+         * unmerged overlays. The takeover never completes, because the merge cannot be retried and
+         * the replica cannot get a new secondary.
          */
         private void blockIfMergeFailed() {
             for (var nextLog = TimeMark.now(); !unmergedDisks.isEmpty(); Await.sleepMillis(Await.POLL_MILLIS)) {

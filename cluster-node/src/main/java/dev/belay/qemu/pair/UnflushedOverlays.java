@@ -14,29 +14,40 @@ import java.util.LinkedHashMap;
 import java.util.stream.Stream;
 
 /**
- * QEMU empties a secondary's overlays at each checkpoint, with eight flushes per disk while the
- * guest is paused. Overlays need to be durable only from a takeover on (safety.md 18), so flushing
- * is off until then. A marker file tells that to a restarted node.
+ * Disables flushes of a lockstep secondary's overlays, the files that hold its writes since the
+ * last checkpoint. QEMU empties the overlays at each checkpoint, which normally costs eight flushes
+ * per disk while the guest is paused. The overlays need to be durable only after the secondary
+ * takes over (safety.md 18), so flushing stays off until then. A marker file preserves this state
+ * across node restarts.
  */
 public final class UnflushedOverlays {
-    /** An older node would take over without turning flushes on. */
+    /**
+     * Below this cluster version, the takeover might be run by an older Belay release, which would
+     * not re-enable flushes.
+     */
     private static final int MIN_CLUSTER_VERSION = 3;
 
     private UnflushedOverlays() {}
 
-    /** Call before building the secondary's command line. */
+    /**
+     * Disables flushes if the cluster version allows it. Call this before building the secondary's
+     * command line.
+     */
     public static void disableFlushes(ReplicaFiles files, int clusterVersion) throws IOException {
         if (clusterVersion >= MIN_CLUSTER_VERSION) {
             Files.writeString(files.unflushedMarker(), "");
         }
     }
 
-    /** The node below the overlay of this name. */
+    /** Returns the file node for the named overlay. */
     static ObjectNode fileNode(ReplicaFiles files, String overlay, Path file) {
         return Files.exists(files.unflushedMarker()) ? namedFileNode(overlay, file, true) : plainFileNode(file);
     }
 
-    /** Makes all past writes durable, and lets future flushes through. May be repeated. Blocks. */
+    /**
+     * Makes all past writes durable and enables future flushes. This method blocks and is
+     * idempotent.
+     */
     static void enableFlushes(Replica replica, DiskCopyPaths paths, PairQmp qmp) throws IOException {
         var spec = replica.manifest().spec();
         if (spec.checkpointedDiskIndexes().isEmpty() || Files.notExists(replica.files().unflushedMarker())) {
@@ -54,7 +65,8 @@ public final class UnflushedOverlays {
         var arguments = QmpClient.arguments();
         var options = arguments.putArray("options");
         overlays.forEach((name, file) -> options.add(namedFileNode(name, file, false)));
-        // The first commands write out qcow2's cached metadata, which fsync cannot see.
+        // The qemu-io flushes write qcow2's cached metadata to the files, so that the fsync below
+        // covers it.
         qmp.runAll(
                 Stream.concat(
                         overlays.keySet().stream()

@@ -26,16 +26,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One connection to a QMP server (QEMU or a storage daemon), asynchronous: replies are matched by
- * id, events go to the listener as they come. Out-of-band commands are negotiated at once, since
- * they alone are answered while QEMU's main loop is blocked.
+ * An asynchronous QMP (QEMU Machine Protocol) connection to QEMU or its storage daemon. Replies are
+ * matched by ID, and events are passed to the listener as they arrive. Out-of-band commands are
+ * enabled on connect, because no other command gets a reply while QEMU's main loop is blocked.
  */
 public final class QmpClient implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(QmpClient.class);
     private static final ObjectMapper JSON = Mappers.PLAIN;
     private static final long CONNECT_RETRY_MILLIS = 5;
 
-    /** So that what we send always fits the socket's buffer: a hung QEMU must not block us. */
+    /**
+     * Keeps pending commands within the socket's buffer, so that a hung QEMU cannot block the
+     * sender.
+     */
     private static final int MAX_PENDING_COMMANDS = 64;
 
     private record PendingCommand(String command, CompletableFuture<JsonNode> reply) {}
@@ -58,8 +61,8 @@ public final class QmpClient implements AutoCloseable {
     }
 
     /**
-     * Connects and negotiates; tries until {@code timeout} is over, since a server that was just
-     * started does not listen yet.
+     * Connects and negotiates capabilities. Retries until the timeout, because a newly started
+     * server may not be listening yet.
      */
     public static CompletionStage<QmpClient> connect(
             Path socket, Duration timeout, QmpListener listener, QmpRecorder recorder) {
@@ -138,12 +141,15 @@ public final class QmpClient implements AutoCloseable {
         }
     }
 
-    /** An empty object to put arguments in. */
+    /** Returns an empty object for command arguments. */
     public static ObjectNode arguments() {
         return JSON.createObjectNode();
     }
 
-    /** Sends a command; the reply is its {@code return} value. Fails with {@link QmpException}. */
+    /**
+     * Sends a command. The result completes with the {@code return} field of the reply, or fails
+     * with {@link QmpException}.
+     */
     public CompletionStage<JsonNode> execute(String command, ObjectNode arguments, Duration timeout) {
         return send("execute", command, arguments, timeout);
     }
@@ -152,7 +158,10 @@ public final class QmpClient implements AutoCloseable {
         return execute(command, arguments(), timeout);
     }
 
-    /** Like execute, but answered even while QEMU's main loop is blocked. Few commands allow it. */
+    /**
+     * Sends a command that QEMU handles even while its main loop is blocked. Few commands support
+     * this.
+     */
     public CompletionStage<JsonNode> executeOutOfBand(
             String command, ObjectNode arguments, Duration timeout) {
         return send("exec-oob", command, arguments, timeout);

@@ -1,16 +1,16 @@
 package dev.belay.qemu.qmp;
 
-/** A QMP command that did not succeed. The message says which and why. */
+/** Thrown when a QMP (QEMU Machine Protocol) command fails. */
 public final class QmpException extends RuntimeException {
-    /** What is known about the command's effect. */
+    /** Indicates whether the command may have taken effect. */
     public enum Kind {
-        /** QEMU refused it: it had no effect. */
+        /** QEMU rejected the command, so it had no effect. */
         REFUSED,
-        /** No reply in time: it may take effect yet. */
+        /** No reply arrived in time. The command may still take effect. */
         TIMED_OUT,
-        /** The connection is gone: it may have taken effect. */
+        /** The connection was lost. The command may have taken effect. */
         LOST,
-        /** Never sent. */
+        /** The command was never sent. */
         NOT_SENT
     }
 
@@ -41,12 +41,15 @@ public final class QmpException extends RuntimeException {
         return kind;
     }
 
-    /** QMP's error class, {@code GenericError} mostly; empty when QEMU did not answer. */
+    /**
+     * Returns QMP's error class, usually {@code GenericError}, or an empty string if QEMU did not
+     * reply.
+     */
     public String errorClass() {
         return errorClass;
     }
 
-    /** QEMU's own words, or why there are none. */
+    /** Returns QEMU's error description, or the reason why there was no reply. */
     public String description() {
         return description;
     }

@@ -7,7 +7,10 @@ import java.nio.channels.ReadableByteChannel;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
-/** Lines of bounded length from a channel: a peer gone mad must not fill the heap. */
+/**
+ * Reads lines from a channel, limiting their length so that a misbehaving peer cannot exhaust the
+ * heap.
+ */
 public final class QmpLineReader {
     static final int MAX_LINE_BYTES = 16 * 1024 * 1024;
 
@@ -20,14 +23,15 @@ public final class QmpLineReader {
     }
 
     /**
-     * @param maxLineBytes how many bytes a line may have, give or take what is read at once
+     * Creates a reader.
+     * @param maxLineBytes the maximum line length, which may be exceeded by up to one read buffer
      */
     public QmpLineReader(ReadableByteChannel channel, int maxLineBytes) {
         this.channel = channel;
         this.maxLineBytes = maxLineBytes;
     }
 
-    /** The next line that is not empty, without its end; null at the end of the file. */
+    /** Returns the next non-blank line without its newline, or null at the end of the stream. */
     public @Nullable String readLine() throws IOException {
         var line = new ByteArrayOutputStream();
         while (true) {

@@ -3,15 +3,15 @@ package dev.belay.qemu.qmp;
 import com.fasterxml.jackson.databind.JsonNode;
 
 /**
- * Hears what a QMP server says unasked. Called by the connection's only reader, in order of
- * arrival: a slow listener delays replies, one that waits for a reply never gets it.
+ * Receives events from a QMP server, in order of arrival. The listener runs on the thread that also
+ * reads command replies, so it should return quickly and must never wait for a reply.
  */
 public interface QmpListener {
     void onEvent(String name, JsonNode data);
 
     /**
-     * The connection is gone, for whatever reason. Called once, after the last event; never for one
-     * that did not come about, of which whoever wanted it hears.
+     * Reports that the connection has closed. Called once, after the last event. It is not called
+     * for a failed connection attempt, which {@link QmpClient#connect} reports instead.
      */
     void onClose(String reason);
 }

@@ -6,19 +6,23 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/** Sees every line of a QMP dialogue, to record it. */
+/** Records every line of a QMP session. */
 public interface QmpRecorder {
     QmpRecorder NONE = (_, _) -> {};
 
-    /** Environment variable that names a folder: every dialogue is then recorded there. */
+    /** If this environment variable is set to a directory, all sessions are recorded there. */
     String DIRECTORY_VARIABLE = "BELAY_QMP_RECORD";
 
     /**
-     * @param sent by us, not by the server
+     * Records a line.
+     * @param sent true if the client sent the line, false if the server did
      */
     void recordLine(boolean sent, String json);
 
-    /** Appends to a file that tests replay: {@code {"sent":…}} or {@code {"received":…}} a line. */
+    /**
+     * Returns a recorder that appends one {@code {"sent":…}} or {@code {"received":…}} object per
+     * line to the file. Tests can replay such a file.
+     */
     static QmpRecorder toFile(Path file) {
         return (sent, json) -> {
             try {
@@ -33,7 +37,10 @@ public interface QmpRecorder {
         };
     }
 
-    /** Records into the folder that the environment names; nowhere when it names none. */
+    /**
+     * Returns a recorder for the directory in {@link #DIRECTORY_VARIABLE}, or {@link #NONE} if the
+     * variable is unset.
+     */
     static QmpRecorder fromEnvironment(String name) {
         var directory = System.getenv(DIRECTORY_VARIABLE);
         return directory == null ? NONE : toFile(Path.of(directory, name + ".jsonl"));

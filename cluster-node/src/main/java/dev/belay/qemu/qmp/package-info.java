@@ -1,4 +1,4 @@
-/** A client for QMP, the control protocol of QEMU and its storage daemon. Independent of VMs. */
+/** A client for QMP, the control protocol of QEMU and its storage daemon. */
 @NullMarked
 package dev.belay.qemu.qmp;
 

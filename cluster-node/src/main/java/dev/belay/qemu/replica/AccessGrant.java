@@ -5,7 +5,10 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.file.Path;
 
-/** One file or socket that a confined process may use. The format is in the watchdog's README. */
+/**
+ * Permission for a sandboxed process to use one file or socket. The format is described in {@code
+ * deployment/leash/README.md}.
+ */
 public record AccessGrant(String kind, String target) {
     public AccessGrant {
         if (target.indexOf(0) >= 0) {
@@ -14,7 +17,8 @@ public record AccessGrant(String kind, String target) {
     }
 
     /**
-     * @param path spelled exactly as QEMU will open it
+     * Allows reading a file.
+     * @param path the exact string that QEMU will use to open the file
      */
     public static AccessGrant read(String path) {
         return new AccessGrant("read", path);

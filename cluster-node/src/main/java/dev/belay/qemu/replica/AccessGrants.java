@@ -13,20 +13,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The file that tells a confined process's broker what to allow. Grants are grouped by purpose, so
- * that new ones replace those that are no longer needed. An unconfined process has no such file,
- * and changes to its grants do nothing. Thread-safe.
+ * A file that lists the files and sockets which a confined (sandboxed) process may open. Grants are
+ * grouped by purpose, and each group is replaced as a whole. If the process is not confined, the
+ * list file does not exist and updates have no effect. This class is thread-safe.
  */
 public record AccessGrants(Path file) {
     private static final Logger log = LoggerFactory.getLogger(AccessGrants.class);
     private static final Object WRITE_LOCK = new Object();
 
     public boolean isConfined() {
-        // A failed lookup must not start a process as root.
+        // Unlike Files.exists, this is true if the check itself fails. An I/O error must not cause
+        // a process to run unconfined as root.
         return !Files.notExists(file);
     }
 
-    /** Decides whether the process that starts next is confined. If so, it has no grants yet. */
+    /** Removes all grants, and sets whether the process will be confined when it next starts. */
     public void reset(boolean confined) throws IOException {
         Files.deleteIfExists(file);
         if (confined) {
@@ -36,8 +37,7 @@ public record AccessGrants(Path file) {
 
     /**
      * Replaces the grants for one purpose. Files and connections that are open stay usable.
-     *
-     * @param purpose one word
+     * @param purpose a label without spaces
      */
     public void set(String purpose, List<AccessGrant> grants) {
         synchronized (WRITE_LOCK) {
@@ -54,7 +54,7 @@ public record AccessGrants(Path file) {
                         tempFile, Stream.concat(keptEntries, newEntries).collect(Collectors.joining("\0")));
                 Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE);
             } catch (NoSuchFileException _) {
-                // The process is not confined, or has ended.
+                // The process is not confined, or has exited.
             } catch (IOException e) {
                 throw new HypervisorException(
                         "Cannot update %s: %s".formatted(file, e.getMessage()), true);
@@ -62,7 +62,10 @@ public record AccessGrants(Path file) {
         }
     }
 
-    /** Never fails: a full run directory must not stop a failover. */
+    /**
+     * Removes the grants for one purpose. Errors are only logged, so that a failover still works
+     * when the file system is full.
+     */
     public void revoke(String purpose) {
         try {
             set(purpose, List.of());

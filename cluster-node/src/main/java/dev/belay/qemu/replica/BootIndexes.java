@@ -12,7 +12,10 @@ import java.util.Optional;
 public final class BootIndexes {
     private BootIndexes() {}
 
-    /** Returns the option for a device; empty if the VM does not boot from it. */
+    /**
+     * Returns QEMU's {@code bootindex} option for a device, or an empty string if the VM does not
+     * boot from it.
+     */
     static String option(VmSpec spec, Slots.Device device) {
         if (!BootOrder.devices(spec).contains(device)) {
             return "";
@@ -21,8 +24,9 @@ public final class BootIndexes {
     }
 
     /**
-     * Returns the drive of a one-time boot to its regular place, before the guest runs. QEMU hands
-     * the order to the firmware only at a reset, so this takes effect when the guest reboots.
+     * Restores the regular boot order after a CD drive was put first for a single boot. QEMU passes
+     * the order to the firmware only at a reset, so this call does not affect that boot, even if
+     * the guest has not run yet.
      */
     public static void restoreAtNextReset(VmSpec spec, QmpClient qmp, Duration timeout) {
         oneTimeBootDrive(spec)

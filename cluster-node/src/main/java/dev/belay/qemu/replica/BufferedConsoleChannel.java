@@ -6,13 +6,13 @@ import java.io.IOException;
 import java.util.Arrays;
 
 /**
- * A line to a guest's console that never makes the guest wait: it is read all the time. Whoever
- * reads too slowly at the other end misses the oldest bytes.
+ * Continuously reads a guest's serial console into a buffer, so that the guest never blocks on
+ * output. If the client reads too slowly, the oldest bytes are dropped.
  */
 final class BufferedConsoleChannel implements GuestChannel {
     private static final int MAX_BUFFERED_BYTES = 256 * 1024;
 
-    /** What goes to another node in one piece has a limit. */
+    /** The result of a read must fit in one message to another node. */
     private static final int MAX_READ_BYTES = 32 * 1024;
 
     private final GuestChannel delegate;
@@ -30,7 +30,7 @@ final class BufferedConsoleChannel implements GuestChannel {
                 append(bytes);
             }
         } catch (IOException e) {
-            // The guest has ended, and whoever reads hears so.
+            // The guest has exited. The reader sees the end of the stream.
         } finally {
             markEndOfStream();
         }

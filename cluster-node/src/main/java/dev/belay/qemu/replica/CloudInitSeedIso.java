@@ -12,12 +12,12 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The medium by which cloud-init hears of a guest's first start, in the form that it calls NoCloud.
- * Its bytes follow from the specification alone: the copies of a guest must read the same.
+ * Builds the NoCloud seed ISO from which cloud-init configures a guest at first boot. The contents
+ * depend only on the spec, because a replicated guest must read identical data on every server.
  *
- * <p>It is the least of an ISO 9660 image: one folder, and files in a row. Their names are longer
- * than its oldest rules allow, which Linux and the BSDs do not mind. They read them in small
- * letters and without the version at the end.
+ * <p>The result is a minimal ISO 9660 image with one directory and contiguous files. The file names
+ * are longer than ISO 9660 level 1 allows. Linux and the BSDs accept them anyway, and show them in
+ * lowercase without the ";1" suffix.
  */
 public final class CloudInitSeedIso {
     private static final int BLOCK_SIZE = 2048;
@@ -28,7 +28,7 @@ public final class CloudInitSeedIso {
     private static final int FIRST_FILE_BLOCK = 21;
     private static final String STANDARD_ID = "CD001";
 
-    /** The same for all: years since 1900, month, day, hour, minute, second, time zone. */
+    /** A fixed timestamp: years since 1900, month, day, hour, minute, second, time zone. */
     private static final byte[] DATE = {126, 1, 1, 0, 0, 0, 0};
 
     private static final byte[] CURRENT_DIRECTORY_ID = {0};
@@ -36,7 +36,7 @@ public final class CloudInitSeedIso {
 
     private CloudInitSeedIso() {}
 
-    /** Puts it where the replica's QEMU finds it, if its guest is to hear anything. */
+    /** Writes the ISO to the replica's directory, if the VM uses cloud-init. */
     public static void write(Replica replica) throws IOException {
         var spec = replica.manifest().spec();
         if (spec.cloudInit().isPresent()) {
@@ -48,14 +48,15 @@ public final class CloudInitSeedIso {
         var vm = spec.name();
         var cloudInit = spec.cloudInit().orElseThrow();
         var network = spec.cloudNetwork();
-        // JSON is YAML, which is what is expected here.
+        // cloud-init expects YAML, of which JSON is a subset.
         var metadata = QmpClient.arguments().put("instance-id", cloudInit.instance().orElse(vm.value()));
         metadata.put("local-hostname", cloudInit.hostname().orElse(vm.value()));
         cloudInit.sshKeys().forEach(metadata.putArray("public-keys")::add);
         var files = new TreeMap<String, byte[]>();
         files.put("META-DATA", bytes(metadata.toString()));
-        // cloud-init warns about a header alone. Older VMs keep it, as a 0.2.0 node may run their
-        // other copy.
+        // The "{}" avoids a cloud-init warning about empty user data. It is omitted for older VMs
+        // (CloudNetwork.NONE), whose ISO must match the ISO that Belay 0.2.0 builds on another
+        // server.
         files.put(
                 "USER-DATA",
                 bytes(
@@ -76,7 +77,7 @@ public final class CloudInitSeedIso {
         return buildImage(files);
     }
 
-    /** Uses version 1 of the format, which every distribution understands. */
+    /** Uses version 1 of cloud-init's network format, which every distribution supports. */
     private static String staticNetworkConfig(VmSpec spec, String address) {
         var network = spec.cloudNetwork();
         var config = QmpClient.arguments().put("version", 1);
@@ -123,9 +124,6 @@ public final class CloudInitSeedIso {
         return image.array();
     }
 
-    /**
-     * @param totalBlocks how many the whole image has
-     */
     private static byte[] volumeDescriptor(int totalBlocks) {
         var volume = ByteBuffer.allocate(BLOCK_SIZE);
         volume.put(bytes("\1" + STANDARD_ID + "\1\0"));
@@ -141,7 +139,8 @@ public final class CloudInitSeedIso {
         volume.order(ByteOrder.LITTLE_ENDIAN).putInt(PATH_TABLE_BLOCK).putInt(0);
         volume.order(ByteOrder.BIG_ENDIAN).putInt(PATH_TABLE_BLOCK + 1).putInt(0);
         putDirectoryRecord(volume, CURRENT_DIRECTORY_ID, ROOT_DIRECTORY_BLOCK, BLOCK_SIZE, true);
-        // Who made it, of what, and where that is written.
+        // The volume set, publisher, preparer and application IDs, and three file IDs, are left
+        // blank.
         putPaddedText(volume, "", 4 * 128 + 3 * 37);
         for (int date = 0; date < 4; date++) {
             volume.put(bytes("0".repeat(16))).put((byte) 0);
@@ -150,7 +149,7 @@ public final class CloudInitSeedIso {
         return volume.array();
     }
 
-    /** The table of folders: the first alone. */
+    /** Returns a path table that contains only the root directory. */
     private static byte[] pathTable(ByteOrder order) {
         return ByteBuffer.allocate(10)
                 .order(order)
@@ -173,7 +172,7 @@ public final class CloudInitSeedIso {
         skip(buffer, padding);
     }
 
-    /** Most numbers are there twice. */
+    /** ISO 9660 stores most numbers in both byte orders. */
     private static void putBothEndianInt(ByteBuffer buffer, int number) {
         buffer.order(ByteOrder.LITTLE_ENDIAN).putInt(number);
         buffer.order(ByteOrder.BIG_ENDIAN).putInt(number);

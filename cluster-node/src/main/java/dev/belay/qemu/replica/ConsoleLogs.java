@@ -19,18 +19,18 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * The ends of what guests wrote to their serial consoles: of those that run, and, when their run
- * folders are gone, of the last that wrote anything, one for each VM.
+ * Reads the latest serial console output of guests. Before a VM's runtime directory is deleted, the
+ * tail of its console log is saved. Only the latest saved log of each VM is kept.
  */
 public final class ConsoleLogs {
-    /** Of so many VMs; they lie in memory. */
+    /** Saved logs are stored on a RAM-backed file system. */
     private static final int MAX_SAVED_LOGS = 64;
 
     private static final Pattern SAVED_LOG_NAME = Pattern.compile("([a-z][a-z0-9-]{0,39})\\.e(\\d{1,18})");
 
     private ConsoleLogs() {}
 
-    /** From the newest that wrote anything. */
+    /** Returns the VM's most recent console log that is not empty. */
     public static Optional<ConsoleLog> readLatest(Path runDir, VmName vm) throws IOException {
         var replicas =
                 ReplicaFiles.listForVm(runDir, vm).stream()
@@ -50,7 +50,10 @@ public final class ConsoleLogs {
                 : Optional.of(toConsoleLog(parseEpoch(savedLogs.getFirst()), Files.readAllBytes(savedLogs.getFirst())));
     }
 
-    /** Before the folder of one that ended is deleted. One that wrote nothing replaces none. */
+    /**
+     * Saves the tail of a log before its directory is deleted. An empty log does not replace a
+     * saved log.
+     */
     static void save(ReplicaFiles files) throws IOException {
         var tail = readTail(files.serialLog());
         if (tail.length == 0) {
@@ -59,7 +62,8 @@ public final class ConsoleLogs {
         var directory = savedLogsDir(files.runDir());
         Files.createDirectories(directory);
         var olderLogs = listSavedLogs(directory, files.vm());
-        // Readable by its owner only: people type passwords at consoles.
+        // createTempFile makes the file readable only by its owner. This matters because a console
+        // log may contain passwords.
         var tempFile = Files.createTempFile(directory, "new", "");
         try {
             Files.write(tempFile, tail);
@@ -98,7 +102,7 @@ public final class ConsoleLogs {
         return listSavedLogs(directory, Optional.of(vm));
     }
 
-    /** The newest first. */
+    /** Lists the saved logs, newest first. */
     private static List<Path> listSavedLogs(Path directory, Optional<VmName> vm) throws IOException {
         if (!Files.isDirectory(directory)) {
             return List.of();
@@ -123,7 +127,9 @@ public final class ConsoleLogs {
         }
     }
 
-    /** With what was before it, when it was shortened a moment ago. */
+    /**
+     * Returns the end of the log, preceded by the end of the rotated log if the size limit allows.
+     */
     private static byte[] readTail(Path log) throws IOException {
         var tail = readTail(log, ConsoleLog.MAX_BYTES);
         if (tail.length == ConsoleLog.MAX_BYTES) {
@@ -142,7 +148,7 @@ public final class ConsoleLogs {
             var bytes = ByteBuffer.allocate((int) Math.min(maxBytes, size));
             channel.position(size - bytes.capacity());
             while (bytes.hasRemaining() && channel.read(bytes) >= 0) {
-                // Until it is full, or the file was shortened.
+                // Read until the buffer is full or the file has been truncated.
             }
             return Arrays.copyOf(bytes.array(), bytes.position());
         }

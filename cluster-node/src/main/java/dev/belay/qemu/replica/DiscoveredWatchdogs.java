@@ -11,8 +11,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The watchdogs of an instance that a restarted node has not reattached to yet. Binding whole
- * manifests is slow in a new JVM, and a VM with a shared disk is killed if its grant comes late.
+ * Keeps a running VM alive after a Belay restart, until Belay has reattached to it.
+ *
+ * <p>Each of the VM's processes has a watchdog, whose deadline must be extended whenever the
+ * server's lease is renewed. If an extension is late, the watchdog pauses the VM, or kills it if it
+ * has a shared disk. This class therefore reads only two fields of the {@link Manifest}, because
+ * full deserialization is slow in a new JVM.
  */
 public final class DiscoveredWatchdogs {
     private static final Logger log = LoggerFactory.getLogger(DiscoveredWatchdogs.class);
@@ -30,7 +34,7 @@ public final class DiscoveredWatchdogs {
         }
     }
 
-    /** Returns them if the manifest says that the instance is running. */
+    /** Returns the VM's watchdogs, or empty if the manifest does not show the VM as running. */
     public static Optional<DiscoveredWatchdogs> of(ReplicaFiles files) {
         var incarnation = Incarnation.NONE;
         boolean isRunning = false;
@@ -57,7 +61,9 @@ public final class DiscoveredWatchdogs {
     }
 
     /**
-     * Passes on a grant for this incarnation (safety.md 9). Resumes nothing, and does not block.
+     * Extends the deadlines, provided that the lease was granted to the same incarnation
+     * (generation number) of this server that started the VM (safety.md 9). This method does not
+     * block, and does not resume paused processes.
      */
     public void extend(Incarnation grantedIncarnation, long deadline) {
         if (grantedIncarnation.equals(incarnation)) {

@@ -5,54 +5,52 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Has a guest that stands still for a disk try again, if a sector was read in vain just then: the
- * storage daemon hangs up on whoever reads such a one, and all else that is under way fails with
- * it. Any other failure is the disk's.
+ * Resumes a guest after an I/O error that was only a side effect of a bad sector.
+ *
+ * <p>When a read hits a bad sector, the storage daemon disconnects QEMU. All other pending requests
+ * then fail too, and QEMU pauses the guest. Errors that occur around the time of a failed read are
+ * therefore retried. Any other error is reported as a disk failure.
  */
 final class DiskErrorRetrier {
-    /** Which of several requests failed first is not told in that order. */
+    /** QEMU reports errors out of order, so the read error may arrive just after the pause. */
     private static final Duration DECISION_DELAY = Duration.ofMillis(100);
 
-    /** QEMU may keep back for a second which of two copies failed. */
+    /**
+     * How long after a read error other errors are attributed to it. For a mirrored disk, QEMU may
+     * take a second to report which copy failed.
+     */
     private static final Duration READ_ERROR_WINDOW = Duration.ofSeconds(2);
 
-    /** Where more fails than that, the disk is dying. */
+    /** More errors than this mean that the disk is failing. */
     private static final int MAX_RETRIES_PER_PERIOD = 12;
 
     private static final Duration RETRY_PERIOD = Duration.ofMinutes(1);
 
     private final Runnable resumeGuest;
 
-    /** On System.nanoTime, as the others. Guarded by this. */
+    /** Guarded by this. */
     private long lastReadErrorNanos = System.nanoTime() - READ_ERROR_WINDOW.toNanos();
 
     /** Guarded by this. */
     private long periodStartNanos;
 
-    /** In this period. Guarded by this. */
+    /** Guarded by this. */
     private int retriesInPeriod = MAX_RETRIES_PER_PERIOD;
 
     /** Guarded by this. */
     private boolean decisionPending;
 
-    /**
-     * @param resumeGuest lets the guest go on, if nothing else speaks against it
-     */
     DiskErrorRetrier(Runnable resumeGuest) {
         this.resumeGuest = resumeGuest;
         this.periodStartNanos = System.nanoTime() - RETRY_PERIOD.toNanos();
     }
 
-    /** A sector could not be read, by the guest or for a copy. */
+    /** Records that the guest or a disk copy job failed to read a sector. */
     synchronized void onReadError() {
         lastReadErrorNanos = System.nanoTime();
     }
 
-    /**
-     * The guest stands still.
-     *
-     * @param reportFailure that the disk has failed, if it has
-     */
+    /** Decides after a short delay whether to resume the guest or to run {@code reportFailure}. */
     synchronized void onGuestPaused(Runnable reportFailure) {
         if (!decisionPending) {
             decisionPending = true;

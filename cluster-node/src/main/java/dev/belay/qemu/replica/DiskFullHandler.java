@@ -13,17 +13,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A full file system is no broken disk: the guest stands where it was, has heard of nothing, and
- * goes on with the same write as soon as there is room.
+ * Waits for free space when a guest's disk is on a full file system. This is not treated as a disk
+ * failure: the guest stays paused, sees no error, and retries the same write once there is space.
  */
 final class DiskFullHandler {
     private static final Logger log = LoggerFactory.getLogger(DiskFullHandler.class);
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
-    /** Less is used up at once. */
+    /** With less free space than this, the guest would pause again immediately. */
     private static final long MIN_FREE_BYTES = 1024 * 1024;
 
-    /** What limits it may be something else than the file system's size, a quota say. */
+    /**
+     * The write is retried periodically even if the free space has not grown, because the error may
+     * have another cause, such as a quota.
+     */
     private static final int POLLS_PER_FORCED_RETRY = 15;
 
     private final IntFunction<Optional<Path>> diskFile;
@@ -32,15 +35,17 @@ final class DiskFullHandler {
     private final Runnable resumeGuest;
     private final Consumer<String> waitListener;
 
-    /** What it waits for, for people. */
+    /** A user-facing message, or empty if the guest is not waiting. */
     private volatile Optional<String> waitReason = Optional.empty();
 
     /**
-     * @param diskFile a disk's file, by its number; empty: it is another server's
-     * @param isRunning whether it may go on some day
-     * @param isPaused whether it still does, for a disk; asked after each try
-     * @param resumeGuest lets the guest try again, if nothing speaks against it
-     * @param waitListener told again and again while it does
+     * Creates the handler.
+     * @param diskFile returns a disk's file by index, or empty if the file is on another server
+     * @param isRunning whether the VM is still running on this server; the wait ends when this is
+     * false
+     * @param isPaused whether the guest is still paused on a disk error; checked after each retry
+     * @param resumeGuest resumes the guest, if that is currently allowed
+     * @param waitListener receives the reason repeatedly while the guest waits
      */
     DiskFullHandler(
             IntFunction<Optional<Path>> diskFile,
@@ -59,7 +64,7 @@ final class DiskFullHandler {
         return waitReason;
     }
 
-    /** The guest stands as this disk of it has no room. Returns at once. */
+    /** Starts waiting for free space in the background. QEMU has already paused the guest. */
     synchronized void onDiskFull(int diskIndex, String diskName) {
         if (waitReason.isEmpty()) {
             waitReason = Optional.of("its disk '%s' is out of space".formatted(diskName));

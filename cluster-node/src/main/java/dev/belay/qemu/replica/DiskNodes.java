@@ -9,20 +9,23 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * The block nodes that open a disk's file, in the storage daemon or, on the fast path, in QEMU.
+ * Builds the QEMU block nodes that open a disk's file. Normally the storage daemon opens the file.
+ * If the disk has the {@code fastPath} option, QEMU opens it directly.
  *
- * <p>A mirrored disk is raw, so both can have it open: the daemon keeps the lock and receives
- * syncs. Any other disk is handed over to QEMU with its lock (safety.md 21).
+ * <p>A mirrored fast-path disk has the raw format, so both processes can keep it open. The daemon
+ * then holds the file lock and writes any data that is copied from another server. Other writable
+ * fast-path disks are handed over: the daemon closes the file, and QEMU takes the lock (safety.md
+ * 21).
  */
 public final class DiskNodes {
     private DiskNodes() {}
 
-    /** Whether the daemon must close the disk before QEMU opens it. */
+    /** Returns true if the daemon must close the disk before QEMU opens it. */
     public static boolean isHandedOverToQemu(DiskSpec disk) {
         return disk.fastPath() && disk.kind() != DiskKind.MIRRORED && !disk.readOnly();
     }
 
-    /** The daemon's nodes, from the file up. */
+    /** Returns the storage daemon's block nodes, children before parents. */
     static List<ObjectNode> forStorageDaemon(DiskSpec disk, int index, Path path) {
         return List.of(
                 fileNode(disk, "file" + index, path),
@@ -30,7 +33,6 @@ public final class DiskNodes {
                 node(disk, DiskFiles.format(disk), "leg" + index).put("file", "lock" + index));
     }
 
-    /** QEMU's node for a disk on the fast path. */
     static ObjectNode forFastPath(String name, DiskSpec disk, int index, Path path) {
         if (disk.kind() == DiskKind.MIRRORED) {
             return fileNode(disk, name, path).put("locking", "off");
@@ -42,23 +44,26 @@ public final class DiskNodes {
     private static ObjectNode fileNode(DiskSpec disk, String name, Path path) {
         boolean useDirectIo = DiskFiles.supportsDirectIo(path);
         var file = node(disk, "file", name).put("filename", path.toString());
-        // Without locks a second writer goes unseen; an overlay is nobody else's.
+        // Without locks, a second writer would go undetected. Only an ephemeral disk can do without
+        // a lock, because no other process uses its file.
         file.put("locking", disk.kind() == DiskKind.EPHEMERAL ? "auto" : "on");
-        // Never io_uring: its writes can outlive a killed process (safety.md 6, 19).
+        // Never use io_uring, because its writes can complete after the process has been killed
+        // (safety.md 6, 19).
         file.put("aio", useDirectIo ? "native" : "threads");
         file.putObject("cache").put("direct", useDirectIo);
         if (disk.preallocate()) {
             file.put("discard", "ignore");
         } else if (disk.kind() == DiskKind.MIRRORED) {
-            // A quorum drops discards, so writing zeros is how a guest frees space.
+            // Mirroring uses QEMU's quorum driver, which ignores discard requests. Let the guest
+            // free space by writing zeros instead.
             file.put("detect-zeroes", "unmap");
         }
         return file;
     }
 
     /**
-     * An NBD export shares its file with other writers, and so does raw above it: two servers would
-     * both get a "lock" on the same file. This filter refuses to share, and does nothing else.
+     * Returns a filter node whose only purpose is to make the file lock exclusive. NBD exports and
+     * the raw driver allow other writers, so two servers could otherwise lock the same file.
      */
     private static ObjectNode lockNode(DiskSpec disk, int index) {
         var node = node(disk, "blkdebug", "lock" + index);

@@ -13,17 +13,26 @@ import java.time.Duration;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** The addresses that a guest's agent tells for the VM's network cards, as a list in JSON. */
+/**
+ * A read-only channel that returns the VM's IP addresses as a JSON array. The addresses come from
+ * the QEMU guest agent.
+ */
 record GuestAddresses(ByteArrayInputStream json) implements GuestChannel {
-    /** A guest may say anything, and people's terminals show this. */
+    /**
+     * Addresses are validated because they come from an untrusted guest and are printed on users'
+     * terminals.
+     */
     private static final Pattern ADDRESS = Pattern.compile("[0-9a-fA-F.:]{2,45}");
 
     private static final int MAX_ADDRESSES_PER_NIC = 32;
 
-    /** Whoever asked waits longer, and so hears that no agent answers. */
+    /**
+     * This expires before the API client's timeout, so the user sees an error about the agent
+     * instead of a generic timeout.
+     */
     private static final Duration AGENT_TIMEOUT = Duration.ofSeconds(3);
 
-    /** Blocks. */
+    /** Queries the guest agent. This method blocks. */
     static GuestAddresses of(Replica replica) {
         var spec = replica.manifest().spec();
         if (!spec.guestAgent()) {
@@ -44,7 +53,10 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestChannel {
         }
     }
 
-    /** Leaves out the guest's own devices, such as loopback and the bridges of its containers. */
+    /**
+     * Returns the addresses of each NIC, omitting guest-internal devices such as loopback and
+     * container bridges.
+     */
     static ArrayNode addressesByNic(List<NicSpec> nics, JsonNode guestInterfaces) {
         var result = JsonNodeFactory.instance.arrayNode();
         for (var nic : nics) {
@@ -57,7 +69,7 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestChannel {
                     .filter(guestInterface ->
                             guestInterface.path("hardware-address").asText().equalsIgnoreCase(nic.mac()))
                     .flatMap(guestInterface -> guestInterface.path("ip-addresses").valueStream())
-                    // Windows writes the card's number behind some of them.
+                    // Windows appends the interface index to some addresses.
                     .map(entry -> entry.path("ip-address").asText().replaceFirst("%.*", ""))
                     .filter(address -> ADDRESS.matcher(address).matches())
                     .limit(MAX_ADDRESSES_PER_NIC)
@@ -78,6 +90,6 @@ record GuestAddresses(ByteArrayInputStream json) implements GuestChannel {
 
     @Override
     public void close() {
-        // The talk with the agent is over already.
+        // The connection to the agent is already closed.
     }
 }

@@ -20,16 +20,16 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
 /**
- * One talk with the guest agent, a program that does in the guest what its host cannot. What it
- * answers is the guest's word, and worth no more. Blocks.
+ * One session with the QEMU guest agent, which runs commands inside the guest. Its replies come
+ * from the guest and are therefore untrusted. All methods block.
  */
 final class GuestAgent implements AutoCloseable {
     private static final ObjectMapper JSON = Mappers.PLAIN;
 
-    /** An emulated guest may take a second to start the program that an order needs. */
+    /** Under CPU emulation, the agent may need a second just to launch a helper program. */
     private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(10);
 
-    /** So many lines may be left from earlier talks that were given up. */
+    /** Earlier sessions that were aborted may have left unread replies. */
     private static final int MAX_STALE_LINES = 100;
 
     private static final int MAX_LINE_BYTES = 64 * 1024;
@@ -47,21 +47,17 @@ final class GuestAgent implements AutoCloseable {
         this.lines = new QmpLineReader(channel, MAX_LINE_BYTES);
     }
 
-    /** Fails when no agent answers. */
+    /** Opens a session, or throws if no agent responds. */
     static GuestAgent connect(Path socket) throws IOException {
         return connect(socket, DEFAULT_TIMEOUT);
     }
 
-    /**
-     * @param sessionTimeout of the whole talk
-     */
+    /** Opens a session that is closed automatically after the timeout. */
     static GuestAgent connect(Path socket, Duration sessionTimeout) throws IOException {
         return connect(socket, sessionTimeout, sessionTimeout);
     }
 
-    /**
-     * @param handshakeTimeout the time for the agent's first answer
-     */
+    /** Opens a session with a separate timeout for the agent's first reply. */
     static GuestAgent connect(Path socket, Duration handshakeTimeout, Duration sessionTimeout) throws IOException {
         var channel = SocketChannel.open(StandardProtocolFamily.UNIX);
         var agent = new GuestAgent(channel, handshakeTimeout, sessionTimeout);
@@ -86,7 +82,7 @@ final class GuestAgent implements AutoCloseable {
         }
     }
 
-    /** Passes over what is left of earlier talks. */
+    /** Synchronizes with the agent, skipping replies left over from earlier sessions. */
     private void handshake() throws IOException {
         long syncId = ThreadLocalRandom.current().nextLong(1, Integer.MAX_VALUE);
         send("guest-sync", JSON.createObjectNode().put("id", syncId));
@@ -98,7 +94,7 @@ final class GuestAgent implements AutoCloseable {
         throw new IOException("unexpected response");
     }
 
-    /** The guest's own time. */
+    /** Returns the time on the guest's clock. */
     Instant time() throws IOException {
         send("guest-get-time", JSON.createObjectNode());
         return Instant.EPOCH.plusNanos(readReply().path("return").asLong());
@@ -115,7 +111,7 @@ final class GuestAgent implements AutoCloseable {
         }
     }
 
-    /** Lets file systems write down all that they have, and hold back what follows. */
+    /** Flushes the guest's file systems and blocks further writes to them. */
     void freeze() throws IOException {
         var reply = execute("guest-fsfreeze-freeze");
         if (!reply.has("return")) {
@@ -123,7 +119,10 @@ final class GuestAgent implements AutoCloseable {
         }
     }
 
-    /** Does nothing if none is frozen, also where the agent may neither freeze nor thaw them. */
+    /**
+     * Thaws the file systems. If none is frozen, this method succeeds even when the agent rejects
+     * the command.
+     */
     void thaw() throws IOException {
         var reply = execute("guest-fsfreeze-thaw");
         if (!reply.has("return") && isFrozen()) {
@@ -131,20 +130,23 @@ final class GuestAgent implements AutoCloseable {
         }
     }
 
-    /** Whether this agent has frozen them; false where it cannot. */
+    /**
+     * Returns true if the agent has frozen the file systems. An agent that does not support
+     * freezing counts as not frozen.
+     */
     boolean isFrozen() throws IOException {
         send("guest-fsfreeze-status", JSON.createObjectNode());
         return readReply().path("return").asText().equals("frozen");
     }
 
-    /** Has the guest switch itself off. An agent that does it answers nothing. */
+    /** Asks the guest to power off. The agent sends no reply on success. */
     void shutDown() throws IOException {
         send("guest-shutdown", JSON.createObjectNode());
-        // QEMU drops what it has not handed on when the line is closed, so wait for an answer.
+        // QEMU drops undelivered data when the socket closes, so wait for the reply to another
+        // command.
         handshake();
     }
 
-    /** The guest's network cards, as the agent lists them. */
     JsonNode networkInterfaces() throws IOException {
         var reply = execute("guest-network-get-interfaces");
         if (!reply.has("return")) {

@@ -8,7 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Opens the doors of one replica's guest. */
+/** Opens channels to the endpoints of one guest, such as its screen or serial console. */
 public final class GuestChannelFactory {
     private final Replica replica;
     private final GuestPauseTracker pauseTracker;
@@ -19,7 +19,7 @@ public final class GuestChannelFactory {
         this.pauseTracker = pauseTracker;
     }
 
-    /** Blocks for a moment. */
+    /** Opens a channel to the endpoint. This method blocks briefly. */
     public GuestChannel open(GuestEndpoint endpoint) throws IOException {
         var files = replica.files();
         return switch (endpoint) {

@@ -12,43 +12,43 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Keeps the clock of a guest right that has a guest agent. A guest's clock stands while QEMU has
- * stopped the guest: at each checkpoint, and at the end of each move.
+ * Corrects a guest's clock through the QEMU guest agent. The clock falls behind whenever QEMU
+ * pauses the guest, which happens at every COLO checkpoint and at the end of a live migration.
  */
 final class GuestClock {
     private static final Logger log = LoggerFactory.getLogger(GuestClock.class);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
-    /** The agent is left alone for so long after it has set the clock, as others need it, too. */
+    /** Leaves the agent free for other clients between corrections. */
     private static final Duration MIN_CORRECTION_INTERVAL = Duration.ofMillis(500);
 
-    /** The clock is set when it is so much behind. */
     private static final Duration MAX_UNCORRECTED_LAG = Duration.ofMillis(400);
 
     /**
-     * No agent answers while a guest boots, and never where it has none. One that has come up is
-     * not asked for so long, while the clock falls behind.
+     * Corrections fail until the guest has started its agent. The backoff stays short so that the
+     * clock is corrected soon afterward.
      */
     private static final Duration MAX_BACKOFF = Duration.ofSeconds(5);
 
-    /** People are told of a clock that has lost so much. */
     private static final Duration MIN_REPORTED_LAG = Duration.ofSeconds(1);
 
-    /** Kerberos tolerates five minutes, and time zones differ by more. */
+    /**
+     * This is below the five minutes of clock skew that Kerberos tolerates. An error caused by a
+     * wrong time zone is always larger.
+     */
     private static final Duration MAX_WINDOWS_CLOCK_AHEAD = Duration.ofMinutes(4);
 
     private final Replica replica;
     private final AtomicBoolean started = new AtomicBoolean();
 
-    /** Since when the guest stands, on System.nanoTime; 0: it runs. */
+    /** The System.nanoTime at which the guest was paused, or 0 while it runs. */
     private long pausedAtNanos;
 
     private long lagNanos;
 
-    /** Whether nobody here knows how right the clock is, as after a move. */
+    /** True if this server has not observed all pauses, for example after a migration. */
     private boolean lagUnknown = true;
 
-    /** Whether the agent failed the last time that it was asked. */
     private volatile boolean lastCorrectionFailed;
 
     GuestClock(Replica replica) {
@@ -62,12 +62,12 @@ final class GuestClock {
             lagNanos += now - pausedAtNanos;
             pausedAtNanos = 0;
         } else if (name.equals("RESET")) {
-            // A guest that boots takes its time from its server.
+            // A booting guest reads the current time from the host.
             lagNanos = 0;
         }
     }
 
-    /** Tells what the clock has lost, if that is a second or more and the agent fails. */
+    /** Returns the clock's lag if it is at least a second and the last correction failed. */
     Optional<Duration> lag() {
         var lag = Duration.ofNanos(currentLagNanos());
         return lastCorrectionFailed && lag.compareTo(MIN_REPORTED_LAG) >= 0
@@ -75,7 +75,7 @@ final class GuestClock {
                 : Optional.empty();
     }
 
-    /** Looks after the clock from here on, until the replica has ended. Returns at once. */
+    /** Starts correcting the clock in the background until the replica terminates. */
     void start() {
         if (replica.manifest().spec().guestAgent() && started.compareAndSet(false, true)) {
             Thread.ofVirtual().name("clock-" + replica.runRight().vm()).start(this::run);
@@ -97,8 +97,8 @@ final class GuestClock {
     }
 
     /**
-     * The clock is that of the guest on another server, until this one takes over. That server
-     * makes up for the pauses.
+     * Discards the measured lag while the active guest is on another server. That server corrects
+     * the clock until this server takes over.
      */
     synchronized void markLagUnknown() {
         lagUnknown = true;
@@ -121,7 +121,8 @@ final class GuestClock {
                 if (replica.isFreezeInProgress()) {
                     return true;
                 }
-                // Whoever froze it has died, or the guest has moved here meanwhile.
+                // No freeze is in progress on this server. The freeze is left over from a Belay
+                // crash or from before a migration.
                 agent.thaw();
                 log.warn("{}: thawed file systems that had been left frozen", replica.runRight());
             }
@@ -143,8 +144,9 @@ final class GuestClock {
     }
 
     /**
-     * A guest that is ahead knows the time from somewhere else, unless it is Windows and has read
-     * its hardware clock in the wrong time zone.
+     * Returns true if the clock should be set. A clock that is ahead is normally left alone,
+     * because the guest must have another time source. However, a Windows guest that is far ahead
+     * has read its hardware clock in the wrong time zone.
      */
     static boolean needsCorrection(GuestOs os, Instant guestTime, Instant now) {
         return guestTime.isBefore(now)
@@ -155,7 +157,10 @@ final class GuestClock {
         return lagNanos;
     }
 
-    /** What the clock lost meanwhile counts for the next time. A reset may have cleared it all. */
+    /**
+     * Subtracts only the corrected lag, because the guest may have paused again during the
+     * correction. The result is clamped because a guest reset may have cleared the lag.
+     */
     private synchronized void onCorrected(long correctedLagNanos) {
         lagNanos = Math.max(0, lagNanos - correctedLagNanos);
         lagUnknown = false;

@@ -21,17 +21,17 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The accelerator and CPU that QEMU really gives a guest on this server. */
+/** The accelerator and CPU that guests get on this server, as determined by probing QEMU. */
 public record GuestCpu(String accelerator, CpuIdentity identity) {
     /** QEMU's default model. */
     static final String BASE_MODEL = "qemu64";
 
-    /** The enlightenments of every Windows VM. */
+    /** The Hyper-V enlightenments (paravirtualization features) that every Windows VM gets. */
     static final String BASIC_HYPER_V_OPTIONS = ",hv_relaxed=on,hv_vapic=on,hv_spinlocks=0x1fff,hv_time=on";
 
     private static final Path CPU_INFO = Path.of("/proc/cpuinfo");
 
-    /** Models that give the guest what the server has. */
+    /** The models that pass the server's CPU features through to the guest. */
     private static final Set<String> HOST_MODELS = Set.of("host", "max");
 
     private static final Pattern MODEL_NAME_PREFIX = Pattern.compile("model name\\s*:\\s*");
@@ -49,24 +49,29 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
                     .replace("CPU", "/machine/unattached/device[0]");
 
     /**
-     * Asks a paused QEMU. The model's name is not enough: with KVM a guest gets the server's
-     * vendor, and QEMU drops the features that the server lacks. Blocks.
+     * Starts a paused QEMU and queries its CPU. The configured model does not fully determine that
+     * CPU: under KVM the guest sees the host's vendor, and QEMU drops any features that the host
+     * lacks. This method blocks.
      */
     public static GuestCpu of(QemuSettings settings) {
         return from(probe(settings, settings.cpu()), describeModel(settings.cpu(), hostCpuName()));
     }
 
-    /** Adds what only further probes reveal: the enlightenments and TSC scaling. Blocks. */
+    /**
+     * Runs further probes for Hyper-V enlightenments and TSC scaling, and adds the results. This
+     * method blocks.
+     */
     public GuestCpu withCapabilities(QemuSettings settings) {
         boolean isKvm = accelerator.equals("kvm");
         var flags = new ArrayList<>(identity.flags());
-        // Emulation ignores them. Only a clear refusal counts, because it keeps VMs off this
-        // server.
+        // Assume Hyper-V support unless QEMU explicitly rejects it, because a wrong "unsupported"
+        // would keep VMs off this server. Emulation accepts the flags and ignores them.
         if (!isKvm || !refusesHyperV(settings)) {
             flags.addAll(CpuFlags.HYPER_V);
         }
-        // The probe asks for a lower rate, because KVM can imitate a higher one without scaling.
-        // With a configured rate, QEMU rejects a guest that has another.
+        // Probe with half the host's TSC frequency, because KVM can emulate a higher frequency even
+        // without scaling. A configured frequency rules out scaling, because QEMU then rejects
+        // guests that use another frequency.
         boolean supportsTscScaling =
                 isKvm
                         && identity.tscKhz() > 0
@@ -107,9 +112,9 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
     }
 
     /**
-     * Returns QEMU's option for a VM's own CPU.
-     *
-     * @param serverCpuSetting the server's setting, of which only a fixed TSC rate applies
+     * Returns the {@code -cpu} value for a VM that specifies its own CPU model.
+     * @param serverCpuSetting the server's default {@code -cpu} value; only its TSC frequency is
+     * used
      */
     public static String cpuOption(String model, String serverCpuSetting) {
         var parts = new ArrayList<String>();

@@ -15,12 +15,12 @@ import java.util.function.LongSupplier;
 import java.util.regex.Pattern;
 
 /**
- * Whether a guest that runs is of any use, as far as that is seen from outside: one whose kernel
- * panics before it knows the panic device only says so on its console, and one that resets itself
- * again and again never gets anywhere. Looks when it is asked; nothing follows from it.
+ * Detects two guest failures that QEMU does not report: reboot loops and early kernel panics. A
+ * panic appears only on the console if the guest has not loaded its pvpanic driver yet. The check
+ * runs on demand and is purely informational.
  */
 final class GuestCrashDetector {
-    /** An installer restarts its guest twice or three times. */
+    /** An OS installer legitimately reboots two or three times. */
     static final int MIN_RESETS_IN_LOOP = 4;
 
     static final Duration REBOOT_LOOP_WINDOW = Duration.ofMinutes(5);
@@ -38,27 +38,23 @@ final class GuestCrashDetector {
     private final Path consoleLog;
     private final LongSupplier nanoClock;
 
-    /** When it reset itself, the latest last. Guarded by this. */
+    /** Oldest first. Guarded by this. */
     private final Deque<Long> resetTimes = new ArrayDeque<>();
 
-    /** Of the latest reset. Guarded by this. */
+    /** Guarded by this. */
     private String lastLineBeforeReset = "";
 
-    /** What was told of resets that go on: one trouble, one text. Guarded by this. */
+    /** Cached so that the message stays the same while the loop lasts. Guarded by this. */
     private Optional<String> rebootLoopMessage = Optional.empty();
 
-    /** The console log's length at the last {@link #clear}. */
     private volatile long logLengthAtClear = -1;
 
-    /**
-     * @param nanoClock as System.nanoTime
-     */
     GuestCrashDetector(Path consoleLog, LongSupplier nanoClock) {
         this.consoleLog = consoleLog;
         this.nanoClock = nanoClock;
     }
 
-    /** It has reset itself. */
+    /** Records a reset that the guest initiated. */
     void onReset() {
         var lastLine = lastRelevantLine();
         synchronized (this) {
@@ -70,13 +66,16 @@ final class GuestCrashDetector {
         }
     }
 
-    /** Discards what was seen so far: a checkpoint has replaced this secondary's state. */
+    /**
+     * Discards all observations. This is called when a COLO checkpoint has overwritten this guest
+     * with the state from another server.
+     */
     synchronized void clear() {
         resetTimes.clear();
         logLengthAtClear = consoleLog.toFile().length();
     }
 
-    /** For people; empty: it is well, for all that is known. */
+    /** Returns a user-facing description of the failure, or empty if none is detected. */
     Optional<String> problem() {
         var rebootLoop = detectRebootLoop();
         return rebootLoop.isPresent() || consoleLog.toFile().length() == logLengthAtClear
@@ -85,7 +84,8 @@ final class GuestCrashDetector {
     }
 
     private synchronized Optional<String> detectRebootLoop() {
-        // Once told it goes on until there is none for a while: a slow one would end and begin.
+        // Keep reporting a loop until a whole window passes without a reset. Otherwise a slow loop
+        // would be reported and cleared over and over.
         var windowStart = rebootLoopMessage.isPresent() ? resetTimes.peekLast() : resetTimes.peekFirst();
         boolean isLooping =
                 resetTimes.size() == MIN_RESETS_IN_LOOP
@@ -103,7 +103,9 @@ final class GuestCrashDetector {
         return rebootLoopMessage;
     }
 
-    /** A kernel's last words end so. Who goes on to speak is alive, whatever it quotes. */
+    /**
+     * Checks only the last line. If more output follows a panic message, the guest is still alive.
+     */
     private Optional<String> detectPanic() {
         var lines = readLastLines();
         return lines.subList(Math.max(0, lines.size() - 1), lines.size()).stream()
@@ -112,7 +114,7 @@ final class GuestCrashDetector {
                 .map(line -> "the guest halted with a kernel panic; last console output: " + line);
     }
 
-    /** Of a kernel that panicked why, and not when it restarts. */
+    /** Returns the last line that contains a panic message, or else the last line of the log. */
     private String lastRelevantLine() {
         var lines = readLastLines();
         return lines.reversed().stream()
@@ -122,13 +124,13 @@ final class GuestCrashDetector {
                 .orElse("");
     }
 
-    /** The last ones that say anything, without what is no text. */
+    /** Returns the last non-empty lines, without control characters or escape sequences. */
     private List<String> readLastLines() {
         try (var file = FileChannel.open(consoleLog, StandardOpenOption.READ)) {
             var tail = ByteBuffer.allocate(TAIL_BYTES);
             long from = Math.max(0, file.size() - TAIL_BYTES);
             while (tail.hasRemaining() && file.read(tail, from + tail.position()) > 0) {
-                // Until it is full or the file ends.
+                // Read until the buffer is full or the file ends.
             }
             var text = new String(tail.array(), 0, tail.position(), StandardCharsets.UTF_8);
             return ESCAPES.matcher(text.replace('\r', '\n'))

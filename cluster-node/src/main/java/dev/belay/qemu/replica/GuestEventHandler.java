@@ -15,7 +15,14 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What a replica's QEMU says of its guest and its disks: each failure is told once. */
+/**
+ * Translates QEMU's events about a guest and its disks into {@link ReplicaEvent}s. Each failure is
+ * reported once.
+ *
+ * <p>The VM may be paired with a peer on another server, in which case a {@link PairListener}
+ * receives each event first. The peer either mirrors the disks or runs the same guest in lockstep,
+ * as primary or secondary.
+ */
 final class GuestEventHandler {
     private static final Logger log = LoggerFactory.getLogger(GuestEventHandler.class);
 
@@ -28,7 +35,7 @@ final class GuestEventHandler {
     private volatile boolean guestStarted;
     private volatile boolean poweredOff;
 
-    /** Who hears first what may concern a pair; none: it is alone. */
+    /** Supplies null while the replica is unpaired. */
     private final Supplier<@Nullable PairListener> pairListener;
 
     private final DiskErrorRetrier retrier;
@@ -38,11 +45,13 @@ final class GuestEventHandler {
     private final Runnable quitQemu;
 
     /**
-     * @param resumeGuest lets a guest go on that stands still for a disk, if nothing speaks against it
-     * @param quitQemu ends QEMU, whose guest is off
-     * @param diskFile a disk's file, by its number; empty: it is another server's
-     * @param isRunning whether it may go on some day
-     * @param isPaused whether it stands for a disk
+     * Creates the handler.
+     * @param resumeGuest resumes a guest that is paused on a disk error, if that is currently
+     * allowed
+     * @param quitQemu terminates QEMU after the guest has powered off
+     * @param diskFile returns a disk's file by index, or empty if it is on another server
+     * @param isRunning whether the VM still runs on this server
+     * @param isPaused whether the guest is paused on a disk error
      */
     GuestEventHandler(
             Manifest manifest,
@@ -65,7 +74,7 @@ final class GuestEventHandler {
         this.guestStarted = manifest.phase() == Manifest.Phase.RUNNING;
     }
 
-    /** From here on the guest may run, and so have failures worth telling. */
+    /** Enables the reporting of disk failures, because the guest may run from now on. */
     void onGuestStarting() {
         guestStarted = true;
     }
@@ -74,14 +83,15 @@ final class GuestEventHandler {
         poweredOff = true;
     }
 
-    /** Whether it switched itself off. */
     boolean isPoweredOff() {
         return poweredOff;
     }
 
     /**
-     * Its QEMU stands now. Two in lockstep end together, by the word of whoever decides about them:
-     * the second one may be ahead of the first, and does what that did with the next checkpoint.
+     * Handles a guest power-off, which leaves QEMU paused. In lockstep, the primary reports the
+     * power-off, and the cluster then terminates both instances. The secondary ignores its own
+     * power-off, because it may be ahead of the primary and the next checkpoint overwrites its
+     * state.
      */
     void onPoweredOff() {
         var listener = pairListener.get();
@@ -132,7 +142,10 @@ final class GuestEventHandler {
         }
     }
 
-    /** Told by the guest's device: while a disk is copied, the node is one of the copy's. */
+    /**
+     * Handles an I/O error. The device path is preferred for identifying the disk, because the
+     * reported block node may belong to a copy job.
+     */
     private void onIoError(JsonNode data) {
         var diskIndex =
                 data.has("qom-path")
@@ -149,7 +162,6 @@ final class GuestEventHandler {
         }
     }
 
-    /** The guest was told that a sector cannot be read, and goes on. */
     private void onReadErrorPassedToGuest(int diskIndex, String reason) {
         retrier.onReadError();
         log.warn(
@@ -159,7 +171,7 @@ final class GuestEventHandler {
                 reason);
         var listener = pairListener.get();
         if (listener != null && listener.isInLockstep()) {
-            // The other one, which runs the same guest, was not.
+            // The lockstep peer runs the same guest but did not see this error.
             reportDiskFailure(diskIndex, reason);
         }
     }
@@ -172,13 +184,15 @@ final class GuestEventHandler {
 
     private void onPausedByIoError(int diskIndex, String reason, boolean isFull) {
         var listener = pairListener.get();
-        // What borrows has no other disk: whether that one is lost is told otherwise.
+        // "Borrowing" means that the guest runs on the peer's disks only. There is no other copy to
+        // switch to, so the guest must wait for free space. A loss of the peer's disks is reported
+        // separately.
         boolean isBorrowedDiskFull = isFull && listener != null && listener.isBorrowing();
         if (!isBorrowedDiskFull && listener != null && listener.tryHandleIoError()) {
             return;
         }
         if (listener != null && listener.isInLockstep()) {
-            // The other one goes on at once.
+            // Do not wait or retry, because the lockstep peer can continue immediately.
             reportDiskFailure(diskIndex, reason);
         } else if (isFull) {
             diskFullHandler.onDiskFull(diskIndex, diskName(diskIndex));
@@ -187,7 +201,10 @@ final class GuestEventHandler {
         }
     }
 
-    /** Another server's copy may have room. */
+    /**
+     * Reports the full disk as unresponsive so that the guest can switch to the peer's copy, which
+     * may have free space.
+     */
     private void onWaitingForSpace(String reason) {
         var listener = pairListener.get();
         if (listener != null && !listener.isBorrowing()) {
@@ -195,7 +212,7 @@ final class GuestEventHandler {
         }
     }
 
-    /** What is wrong with the guest although it runs; for people. */
+    /** Returns a user-facing description of any problem with the running guest. */
     Optional<String> problem() {
         return diskFullHandler.waitReason().or(crashDetector::problem);
     }
@@ -213,10 +230,10 @@ final class GuestEventHandler {
     }
 
     /**
-     * The guest still stands for a disk. While a pair ends its I/O errors are the pair's, and one
-     * that comes after it has let the guest go on was told to nobody.
-     *
-     * @return false: a pair may yet let it go on
+     * Reports a disk failure for a guest that stays paused on an I/O error. This is needed because
+     * the pair listener suppresses I/O errors while the pair is being dissolved, including errors
+     * that occur after it has resumed the guest.
+     * @return false if the pair listener may still resume the guest
      */
     boolean tryHandleIoErrorPause() {
         if (diskFullHandler.waitReason().isPresent()) {
@@ -232,8 +249,9 @@ final class GuestEventHandler {
     }
 
     /**
-     * QEMU had paused the guest for an I/O error before this process watched. Which disk it was,
-     * and whether it is only full, is told when the guest tries again.
+     * Handles a guest that was already paused on an I/O error when Belay connected to QEMU.
+     * Resuming the guest triggers the error again, and the new event shows which disk failed and
+     * whether it is merely full.
      */
     void onAlreadyPausedByIoError() {
         var listener = pairListener.get();

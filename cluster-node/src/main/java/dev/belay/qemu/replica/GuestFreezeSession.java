@@ -12,17 +12,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A guest whose file systems are frozen, until this is closed or has lasted too long: programs in
- * the guest stand still as soon as they write. What a dead process of the node left frozen, or what
- * moved away meanwhile, is thawed by {@link GuestClock}.
+ * Keeps a guest's file systems frozen for a backup until this session is closed. The freeze has a
+ * time limit, because guest programs block as soon as they write. If Belay crashes or the guest
+ * migrates during a freeze, {@link GuestClock} thaws the file systems when it next contacts the
+ * guest agent.
  */
 final class GuestFreezeSession implements GuestChannel {
     private static final Logger log = LoggerFactory.getLogger(GuestFreezeSession.class);
 
-    /** An agent that is not running must not cost the whole freeze timeout. */
+    /** Detects a missing guest agent without waiting for the whole freeze timeout. */
     private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(10);
 
-    /** Counted from the agent's answer. */
+    /** This time starts when the agent confirms the freeze. */
     private static final Duration MAX_FREEZE_DURATION = Duration.ofSeconds(8);
 
     private static final long THAW_RETRY_MILLIS = 1000;
@@ -30,7 +31,7 @@ final class GuestFreezeSession implements GuestChannel {
     private final Replica replica;
     private final CountDownLatch thawRequested = new CountDownLatch(1);
 
-    /** An order that is still on its way would come after the one to thaw. */
+    /** Ensures that the thaw command is not sent before the freeze command has finished. */
     private final CountDownLatch freezeAttempted = new CountDownLatch(1);
 
     private volatile boolean mayBeFrozen;
@@ -43,7 +44,7 @@ final class GuestFreezeSession implements GuestChannel {
         return begin(replica, replica.manifest().spec().guestOs().freezeTimeout(), MAX_FREEZE_DURATION);
     }
 
-    /** Returns when the file systems are frozen. On failure they are thawed again. */
+    /** Blocks until the file systems are frozen. On failure they are thawed again. */
     static GuestFreezeSession begin(Replica replica, Duration freezeTimeout, Duration maxDuration)
             throws IOException {
         if (!replica.tryBeginFreeze()) {
@@ -51,7 +52,7 @@ final class GuestFreezeSession implements GuestChannel {
                     "another backup is already freezing the file systems", false);
         }
         var session = new GuestFreezeSession(replica);
-        // First: however this goes on, somebody thaws them.
+        // Start this thread first, so that the file systems are thawed whatever happens next.
         Thread.ofVirtual()
                 .name("quiet-" + replica.runRight().vm())
                 .start(() -> session.thawAfter(maxDuration));
@@ -117,7 +118,7 @@ final class GuestFreezeSession implements GuestChannel {
         }
     }
 
-    /** Waits until they are thawed, or are about to be. */
+    /** Blocks until the file systems are thawed or about to be thawed. */
     @Override
     public byte[] read() throws IOException {
         try {

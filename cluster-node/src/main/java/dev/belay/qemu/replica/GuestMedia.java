@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The media in a guest's CD drives. A medium's block node is named after its file, so QEMU itself
- * tells which one is in a drive, also to a later process of the node.
+ * Changes the ISOs in a guest's CD drives. Each ISO's block node is named after its file, so the
+ * contents of a drive can be queried from QEMU even after Belay restarts.
  */
 public final class GuestMedia {
     private static final Logger log = LoggerFactory.getLogger(GuestMedia.class);
@@ -33,7 +33,6 @@ public final class GuestMedia {
     private final Replica replica;
     private final AtomicBoolean changeInProgress = new AtomicBoolean();
 
-    /** What was seen to be in the drives. */
     private volatile List<CdromSpec> currentDrives = List.of();
 
     private volatile Optional<String> problem = Optional.empty();
@@ -42,12 +41,15 @@ public final class GuestMedia {
         this.replica = replica;
     }
 
-    /** Why a drive does not have its medium; for people. */
+    /** Returns a user-facing message if the last ISO change failed. */
     public Optional<String> problem() {
         return problem;
     }
 
-    /** Why another copy of the guest, made now, might read something else; for people. */
+    /**
+     * Returns a user-facing reason if the running guest cannot be copied to another server right
+     * now, because the copy might read different ISO contents.
+     */
     public Optional<String> replicationObstacle() {
         return problem()
                 .or(() ->
@@ -62,7 +64,10 @@ public final class GuestMedia {
                                                         .formatted(path)));
     }
 
-    /** Whether the guest reads what is at that path now. Nobody knows counts as yes. */
+    /**
+     * Checks that the path still refers to a file that QEMU has opened. Returns true if the check
+     * cannot be performed.
+     */
     private boolean isOpenInQemu(Path iso) {
         var pid = replica.manifest().mainProcess().map(process -> process.program().pid());
         if (pid.isEmpty()) {
@@ -81,14 +86,14 @@ public final class GuestMedia {
         try {
             return fileKey.equals(Files.readAttributes(file, BasicFileAttributes.class).fileKey());
         } catch (IOException _) {
-            // It was closed meanwhile.
+            // The descriptor was closed in the meantime.
             return false;
         }
     }
 
     /**
-     * Puts these media into the drives, unless they are there. Returns at once; whoever wants that
-     * says it again and again, and so what failed is tried again.
+     * Inserts the desired ISOs in the background, unless they are already inserted. The caller
+     * invokes this periodically, which retries failed changes.
      */
     public void reconcile(List<CdromSpec> drives) {
         if (!drives.equals(currentDrives) && changeInProgress.compareAndSet(false, true)) {
@@ -97,7 +102,7 @@ public final class GuestMedia {
     }
 
     private void changeAll(List<CdromSpec> drives) {
-        // Until it is through, nobody knows what is in which drive.
+        // The drives' contents are unknown until the change completes.
         currentDrives = List.of();
         try {
             var insertedNodes = queryInsertedNodes();
@@ -117,7 +122,7 @@ public final class GuestMedia {
         }
     }
 
-    /** The nodes of the media that are in the drives, by the drives' numbers. */
+    /** Returns the node names of the inserted ISOs, by drive index. */
     private Map<Integer, String> queryInsertedNodes() {
         var nodes = new HashMap<Integer, String>();
         for (var device : Await.result(client().execute("query-block", COMMAND_TIMEOUT))) {
@@ -132,8 +137,8 @@ public final class GuestMedia {
     }
 
     /**
-     * The guest is not asked: it may hold its drive shut, and is told that this was opened all the
-     * same. A new medium is opened first, so that the old one stays if that cannot be.
+     * Changes one ISO, forcing the tray open even if the guest has locked it. The new file is
+     * opened first, so that the old ISO stays in place if that fails.
      */
     private void changeDrive(int index, CdromSpec drive, Optional<String> oldNode) {
         var iso = drive.image().map(path -> QemuCommand.isoNode(index, path));
@@ -145,7 +150,7 @@ public final class GuestMedia {
                 .grants(ReplicaFiles.Role.QEMU)
                 .set("medium", drive.image().map(AccessGrant::read).stream().toList());
         iso.ifPresent(node -> {
-            // An earlier try may have got so far.
+            // An earlier attempt may have added the node already.
             removeNode(node.path("node-name").asText());
             run("blockdev-add", node);
         });

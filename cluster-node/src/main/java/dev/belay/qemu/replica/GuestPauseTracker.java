@@ -4,10 +4,11 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Holds back what people type while the guest stands still for a checkpoint: QEMU would lose it.
+ * Delays keyboard and mouse input while the guest is briefly paused for a COLO checkpoint. QEMU
+ * discards input that arrives during a pause.
  */
 final class GuestPauseTracker {
-    /** Whoever stands longer was paused for another reason, and hears nothing anyway. */
+    /** Checkpoints are shorter than this. A longer pause has another cause and may not end soon. */
     private static final Duration MAX_WAIT = Duration.ofSeconds(2);
 
     private boolean paused;
@@ -21,7 +22,6 @@ final class GuestPauseTracker {
         }
     }
 
-    /** Returns when the guest runs. */
     synchronized void awaitResume() throws InterruptedException {
         long deadline = System.nanoTime() + MAX_WAIT.toNanos();
         for (long remaining = MAX_WAIT.toNanos(); paused && remaining > 0; remaining = deadline - System.nanoTime()) {

@@ -13,14 +13,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * How much of the processor a QEMU and its storage daemon get beside others. All have the same,
- * less than the node, but for those of a guest that goes on alone: its clients wait, and guests
- * that have much to do must not hold it up. Best effort, and quick.
+ * Sets the CPU priority of a VM's QEMU and storage daemon. All VMs normally have the same priority,
+ * which is lower than Belay's own. A replicated VM gets a higher priority during a failover,
+ * because its clients are waiting and other busy guests must not delay it. The methods return
+ * quickly and ignore failures.
  */
 public final class GuestPriority {
     private static final Logger log = LoggerFactory.getLogger(GuestPriority.class);
 
-    /** Less than the node: many may go on alone at once, and it must not look dead then. */
+    /**
+     * This priority is still lower than Belay's own, because Belay must stay responsive when many
+     * VMs fail over at once.
+     */
     private static final int BOOSTED_NICE = -10;
 
     private static final int DEFAULT_NICE = 0;
@@ -48,7 +52,7 @@ public final class GuestPriority {
 
     private static void setNice(Replica replica, int nice) {
         var manifest = replica.manifest();
-        // QEMU waits for its disks, too.
+        // The storage daemon is included because QEMU waits for it.
         Stream.of(manifest.qemu(), manifest.storage())
                 .flatMap(Optional::stream)
                 .map(Manifest.WatchedProcess::program)
@@ -57,8 +61,9 @@ public final class GuestPriority {
     }
 
     /**
-     * The one counts between sessions, the other inside of a control group. Each program has a
-     * session of its own.
+     * Sets two nice values: the autogroup value ranks sessions against each other, and the process
+     * group value applies within a cgroup. No other VM is affected, because each program runs in
+     * its own session.
      */
     private static void setNice(long pid, int nice) {
         try {

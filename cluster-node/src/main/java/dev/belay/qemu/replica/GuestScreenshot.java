@@ -12,12 +12,15 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 
-/** What a guest showed at one moment, as a PNG image. */
+/** A read-only channel that returns a PNG screenshot of the guest's display. */
 record GuestScreenshot(InputStream image) implements GuestChannel {
     private static final int MAX_READ_BYTES = 32 * 1024;
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
 
-    /** Has QEMU write the image to a file of that name, which is gone when this returns. */
+    /**
+     * Takes a screenshot.
+     * @param file a temporary file for QEMU's output, which is deleted before this method returns
+     */
     static GuestScreenshot take(QmpClient qemu, AccessGrants grants, Path file) throws IOException {
         var grantGroup = file.getFileName().toString();
         try {

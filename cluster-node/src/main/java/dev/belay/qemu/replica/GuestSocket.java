@@ -12,7 +12,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.util.Arrays;
 
-/** A line to one of QEMU's sockets. */
+/** A channel to a guest's screen or console through one of QEMU's Unix sockets. */
 record GuestSocket(SocketChannel channel, GuestPauseTracker pauseTracker) implements GuestChannel {
     private static final int MAX_READ_BYTES = 32 * 1024;
 
@@ -35,7 +35,7 @@ record GuestSocket(SocketChannel channel, GuestPauseTracker pauseTracker) implem
                     ? new byte[0]
                     : Arrays.copyOf(bytes.array(), bytes.position());
         } catch (AsynchronousCloseException e) {
-            // Somebody has closed the line, and so wants nothing more.
+            // Another thread closed the channel, which counts as the end of the stream.
             return new byte[0];
         }
     }

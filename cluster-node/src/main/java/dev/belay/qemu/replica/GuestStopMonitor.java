@@ -10,21 +10,22 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Notices a guest that nobody lets go on: its QEMU has given it up, as when KVM cannot run it on,
- * or a disk failed while its pair ended. QEMU says only that it stops, as it does at each
- * checkpoint and for each of our orders; why has to be asked.
+ * Detects when a guest is paused permanently. This happens after an internal QEMU error, such as a
+ * KVM failure, or if a disk fails while replication is being shut down.
+ *
+ * <p>QEMU sends the same STOP event for every kind of pause, so this class queries the status if a
+ * pause persists.
  */
 final class GuestStopMonitor {
-    /** What QEMU calls a guest that it gave up. */
     static final String STATUS_INTERNAL_ERROR = "internal-error";
 
-    /** And one that it paused because a disk failed. */
     static final String STATUS_IO_ERROR = "io-error";
 
-    /** And one that switched itself off. */
     static final String STATUS_SHUTDOWN = "shutdown";
 
-    /** A checkpoint is over by then, and is not asked about. */
+    /**
+     * This exceeds the routine pause for a COLO checkpoint, so checkpoints do not trigger a query.
+     */
     private static final Duration QUERY_DELAY = Duration.ofMillis(500);
 
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
@@ -33,11 +34,13 @@ final class GuestStopMonitor {
     private final Runnable onInternalError;
     private final BooleanSupplier ioErrorHandler;
 
-    /** Of the guest between running and standing still. */
+    /** Incremented whenever the guest pauses or resumes. */
     private final AtomicLong stateVersion = new AtomicLong();
 
     /**
-     * @param ioErrorHandler false: somebody may yet let it go on, so look again
+     * Creates the monitor.
+     * @param ioErrorHandler called if a disk error has paused the guest; returns false to have the
+     * status checked again later
      */
     GuestStopMonitor(
             Supplier<@Nullable QmpClient> qmp, Runnable onInternalError, BooleanSupplier ioErrorHandler) {
@@ -59,7 +62,10 @@ final class GuestStopMonitor {
                 .execute(() -> queryStatus(versionAtStop));
     }
 
-    /** Until it answers, runs again, or its connection is lost: the next one asks anyway. */
+    /**
+     * Queries the status, retrying until QEMU replies or the guest resumes. The retries also stop
+     * if the connection is lost, because {@link ReplicaQmp} checks the status after reconnecting.
+     */
     private void queryStatus(long versionAtStop) {
         var client = qmp.get();
         if (client == null || !client.isOpen() || stateVersion.get() != versionAtStop) {

@@ -14,10 +14,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Wakes a guest that suspends itself to RAM: asleep it serves nobody, and ignores the power button.
+ * Wakes a guest that suspends itself to RAM, because a suspended guest serves no clients and
+ * ignores the power button.
  */
 final class GuestSuspendHandler {
-    /** QEMU's status for such a guest. */
     static final String STATUS_SUSPENDED = "suspended";
 
     private static final Logger log = LoggerFactory.getLogger(GuestSuspendHandler.class);
@@ -35,7 +35,7 @@ final class GuestSuspendHandler {
         this.qmp = qmp;
     }
 
-    /** Returns at once. */
+    /** Wakes the guest asynchronously. */
     void wake() {
         log.warn(
                 "{}: the guest went to sleep; waking it. Disable sleep in the guest's power settings",
@@ -44,8 +44,8 @@ final class GuestSuspendHandler {
     }
 
     /**
-     * QEMU refuses while it has paused the guest, for a checkpoint for example; so this repeats
-     * until the guest runs.
+     * Retries until the guest runs, because QEMU refuses a wakeup while the guest is paused. The
+     * retries stop if the guest has suspended again, because that starts a new retry loop.
      */
     private void wake(long suspendNumber) {
         var client = qmp.get();

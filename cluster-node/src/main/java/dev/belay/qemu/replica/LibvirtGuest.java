@@ -18,7 +18,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** The libvirt side of an adopted VM's instance (safety.md 31). Blocks. */
+/**
+ * Launches and cleans up the libvirt domain of an adopted VM, which libvirt defines but Belay
+ * controls (safety.md 31). All methods block.
+ */
 public final class LibvirtGuest {
     private final Replica replica;
     private String lastStatusXml = "";
@@ -29,7 +32,8 @@ public final class LibvirtGuest {
     }
 
     /**
-     * Creates the start's directory. The link comes first, so that cleanup finds it after a crash.
+     * Creates the directory for this start. A symbolic link to it is created first, so that cleanup
+     * can find the directory after a crash.
      */
     public StartDirectory createStartDirectory() throws IOException {
         var directory = StartDirectory.random();
@@ -41,9 +45,9 @@ public final class LibvirtGuest {
     }
 
     /**
-     * Has libvirt start QEMU paused, and returns its process.
-     *
-     * @param arguments the disks' block nodes, and the option of a migration target
+     * Starts a paused QEMU through libvirt and returns its process.
+     * @param arguments QEMU arguments that define the disks' block nodes, plus {@code -incoming}
+     * for a migration target
      */
     public ProcessId launchQemu(StartDirectory directory, List<String> arguments)
             throws IOException {
@@ -71,14 +75,17 @@ public final class LibvirtGuest {
         return candidates.getFirst();
     }
 
-    /** Otherwise libvirt's backups would copy the placeholders, and report success. */
+    /**
+     * Closes the empty placeholder files that stand in for the real disks in libvirt's XML.
+     * Otherwise a backup made through libvirt would copy the placeholders and report success.
+     */
     public static void closePlaceholders(QmpClient qmp, StartDirectory directory) {
         var timeout = Duration.ofSeconds(30);
         Await.result(qmp.execute("query-named-block-nodes", timeout))
                 .valueStream()
                 .filter(node -> node.path("file").asText().startsWith(directory.path() + "/"))
                 .map(node -> node.path("node-name").asText())
-                // "libvirt-1-format" has to go before its child "libvirt-1-storage".
+                // "libvirt-1-format" must be deleted before its child "libvirt-1-storage".
                 .sorted()
                 .forEach(name ->
                         Await.result(
@@ -95,7 +102,6 @@ public final class LibvirtGuest {
         }
     }
 
-    /** See {@link DomainCheck#externalChangeWarning}. */
     public synchronized Optional<String> externalChangeWarning() {
         spec().adopted()
                 .ifPresent(adopted -> {
@@ -112,12 +118,18 @@ public final class LibvirtGuest {
         return replica.manifest().spec();
     }
 
-    /** Whether a domain of this VM may belong to an instance on this server. */
+    /**
+     * Returns true if Belay has begun to start this VM through libvirt on this server and has not
+     * cleaned up yet.
+     */
     public static boolean mayHaveDomain(Path runDir, VmName vm) {
         return ReplicaFiles.listForVm(runDir, vm).stream().anyMatch(files -> files.startDirectory().isPresent());
     }
 
-    /** Removes what libvirt has of an instance, and makes a pending start fail. May be repeated. */
+    /**
+     * Removes a replica's libvirt resources, which also makes a pending start fail. This method is
+     * idempotent.
+     */
     static void cleanUp(ReplicaFiles files, VmSpec spec) {
         var directory = files.startDirectory();
         if (directory.isEmpty()) {

@@ -16,16 +16,18 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a replica consists of. It is on disk before anything of the replica exists, and goes last,
- * so that a later process of the node finds all that an earlier one made.
+ * Lists the processes and resources of a replica, which is one VM's instance on this server. A
+ * replica either runs the guest or is a mirror, which only stores copies of the disks.
  *
- * @param bootId the kernel's id of the boot in which the processes were started
- * @param qemu absent until it was started, and of a mirror
- * @param storage the storage daemon; absent without disks or until it was started
- * @param nbdPort where the storage daemon listens; 0: not yet
- * @param overlays files to delete when the replica has ended
- * @param exitReason how it ended, in words; absent while it runs or nobody has looked
- * @param tpm the TPM emulator; absent without a TPM or until it was started
+ * <p>The manifest is written before any resource is created, and deleted after all are released.
+ * Belay can therefore find them all after a crash.
+ * @param bootId the kernel's boot ID when the processes were started
+ * @param qemu empty if QEMU has not started yet or the replica is a mirror
+ * @param storage the storage daemon; empty until it has started, or if there are no disks
+ * @param nbdPort the storage daemon's port, or 0 until it listens
+ * @param overlays files to delete when the replica has terminated
+ * @param exitReason how the replica terminated; empty until its exit has been detected
+ * @param tpm the TPM emulator; empty until it has started, or if there is no TPM
  */
 @RecordBuilder
 public record Manifest(
@@ -42,15 +44,18 @@ public record Manifest(
         Optional<WatchedProcess> tpm) {
 
     public enum Phase {
-        /** Its guest has never run; of no use to anybody when the node finds it after a crash. */
+        /** The guest has never run. If Belay crashes in this phase, the replica is discarded. */
         STARTING,
-        /** {@code cont} was sent. */
+        /** The start is complete, and QEMU (if any) has been told to run the guest. */
         RUNNING,
-        /** Its processes are gone. */
+        /** All processes have exited. */
         ENDED
     }
 
-    /** A program and the leash that is its parent. */
+    /**
+     * A process and its watchdog. The watchdog pauses or kills the process when the server's lease
+     * expires.
+     */
     public record WatchedProcess(ProcessId program, @WireName("leash") ProcessId watchdog) {}
 
     public Manifest {
@@ -75,12 +80,18 @@ public record Manifest(
                 Optional.empty());
     }
 
-    /** What it lives by: QEMU, or where a copy of disks is all there is, the storage daemon. */
+    /**
+     * Returns the process whose exit terminates the replica: QEMU, or the storage daemon of a
+     * mirror.
+     */
     public Optional<WatchedProcess> mainProcess() {
         return qemu.or(() -> storage);
     }
 
-    /** Of one that runs: no guest, only a copy of its disks. */
+    /**
+     * Returns true if the replica has only disk copies and no guest. Valid only for a running
+     * replica.
+     */
     boolean isMirror() {
         return qemu.isEmpty();
     }
@@ -89,7 +100,7 @@ public record Manifest(
         return isMirror() ? Role.STORAGE : Role.QEMU;
     }
 
-    /** What {@link #mainProcess} is, for people. */
+    /** Returns the name of {@link #mainProcess} for use in messages. */
     public String mainProcessName() {
         if (spec.runsOnXen()) {
             return "the Xen guest";
@@ -109,12 +120,18 @@ public record Manifest(
         return ManifestBuilder.builder(this).storage(Optional.of(process)).build();
     }
 
-    /** Its guest uses another server's disks: what serves its own is no part of it any more. */
+    /**
+     * Removes the storage daemon from the manifest. This is used when the guest has switched to
+     * another server's disks.
+     */
     Manifest withoutStorage() {
         return ManifestBuilder.builder(this).storage(Optional.empty()).build();
     }
 
-    /** They may not answer, ever. */
+    /**
+     * Returns true if the guest has switched away from the local disks. Accessing them may block
+     * forever.
+     */
     boolean hasAbandonedLocalDisks() {
         return storage.isEmpty() && nbdPort != 0;
     }
@@ -123,7 +140,10 @@ public record Manifest(
         return ManifestBuilder.builder(this).taps(newTaps).build();
     }
 
-    /** Of a copy of disks alone, before it gets its guest: that has other media by now. */
+    /**
+     * Replaces the spec. This is needed before the guest migrates to a mirror, because the VM's
+     * ISOs may have changed since the mirror started.
+     */
     public Manifest withSpec(VmSpec newSpec) {
         return ManifestBuilder.builder(this).spec(newSpec).build();
     }
@@ -151,7 +171,7 @@ public record Manifest(
                 : Optional.empty();
     }
 
-    /** After a reboot the process numbers mean others, or nobody. */
+    /** Drops the processes if the server has rebooted, because their PIDs are then meaningless. */
     private Manifest withoutStaleProcesses() throws IOException {
         return bootId.equals(HostBoot.currentId())
                 ? this
@@ -164,8 +184,8 @@ public record Manifest(
     }
 
     /**
-     * Whole or not at all. Not forced to disk: it has to outlast this process, and nothing that it
-     * tells of outlasts the server's boot.
+     * Writes the file atomically. No fsync is needed, because the manifest must survive a JVM crash
+     * but not a reboot.
      */
     public void write(Path file) throws IOException {
         var tempFile = file.resolveSibling(file.getFileName() + ".tmp");

@@ -2,31 +2,38 @@ package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
 
-/** Hears what concerns the pair of a replica that is in one. */
+/**
+ * Receives the QEMU events of a paired {@link Replica} and exposes the state of the pair. A pair
+ * consists of this replica and a peer on another server; together they replicate the VM's disks or
+ * its whole state.
+ */
 public interface PairListener {
     void onEvent(String name, JsonNode data);
 
-    /** Whether an I/O error is the pair's, and so no failure of a disk here. */
+    /**
+     * Returns true if this listener handles the I/O error. The caller then does not report a disk
+     * failure.
+     */
     boolean tryHandleIoError();
 
-    /** Likewise for an I/O error that came while no process of the node watched. */
+    /**
+     * Works like {@link #tryHandleIoError}, for an error that occurred while Belay was not
+     * connected to QEMU.
+     */
     boolean tryHandleMissedIoError();
 
-    /** Whether another server runs the same guest. */
+    /** Returns true if both replicas run the guest at the same time (QEMU COLO). */
     boolean isInLockstep();
 
-    /** Whether clients hear this one of the two. */
+    /** Returns true if this replica, rather than its peer, serves the VM's clients. */
     boolean isPrimary();
 
-    /** Whether the guest uses another server's disks. */
+    /** Returns true if the guest runs on the peer's disks instead of the local disks. */
     boolean isBorrowing();
 
-    /** Whether a guest that stands still for a disk may be let go on. */
+    /** Returns true if the caller may resume the guest after a disk error. */
     boolean canResumeGuest();
 
-    /**
-     * Returns when nothing for the pair is done with the replica's files any more; fails when that
-     * takes too long.
-     */
+    /** Waits until the pair has stopped using the replica's files, and throws on timeout. */
     void awaitClosed();
 }

@@ -9,15 +9,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Asks a guest to switch itself off, again and again until it has: one that still boots is deaf,
- * and so is one whose services do not listen yet. A guest that does not heed its button at once is
- * asked by its guest agent, too.
+ * Shuts a guest down by pressing its virtual power button repeatedly, because a guest ignores the
+ * button until it has booted and started its services. If the first press has no effect, the guest
+ * agent is used too.
  */
 public final class PowerButton {
     private static final Logger log = LoggerFactory.getLogger(PowerButton.class);
     private static final Duration RETRY_INTERVAL = Duration.ofSeconds(5);
 
-    /** Whoever stands still for so long, for a copy that was lost say, does not go on by itself. */
+    /**
+     * A guest that stays paused this long, for example after a disk failure, will not resume by
+     * itself.
+     */
     private static final Duration MAX_PAUSE = Duration.ofSeconds(30);
 
     private final Replica replica;
@@ -30,7 +33,11 @@ public final class PowerButton {
         this.replica = replica;
     }
 
-    /** Whoever presses it gives up then, if not earlier. Returns at once. */
+    /**
+     * Moves the deadline of {@link #pressUntilPoweredOff} up to {@code timeout} from now, unless it
+     * is already earlier. This applies to both ongoing and future calls. This method does not
+     * block.
+     */
     public synchronized void shortenTimeout(Duration timeout) {
         if (deadline.isEmpty() || timeout.compareTo(remainingTime()) < 0) {
             deadline = Optional.of(TimeMark.after(timeout));
@@ -42,9 +49,8 @@ public final class PowerButton {
     }
 
     /**
-     * Returns when the guest is off, or the time is over. Blocks.
-     *
-     * @return why it has to be killed, if it has; for people
+     * Blocks until the guest has powered off or the timeout expires.
+     * @return a user-facing reason for killing the guest, or empty if it powered off
      */
     public Optional<String> pressUntilPoweredOff(Duration timeout) {
         var startNanos = TimeMark.now();
@@ -58,7 +64,8 @@ public final class PowerButton {
             }
             var status = replica.guestStatus().orElse("");
             if (status.equals(GuestStopMonitor.STATUS_SHUTDOWN)) {
-                // One in lockstep leaves its QEMU standing for whoever decides about both.
+                // The guest has powered off. If it runs on two servers in lockstep, QEMU does not
+                // exit until the cluster terminates both instances.
                 return Optional.empty();
             }
             requestAgentShutdownAsync();
@@ -72,7 +79,7 @@ public final class PowerButton {
                                 isPausedTooLong ? "was paused" : "did not shut down"));
     }
 
-    /** Returns at once: an agent that does not answer must not make the guest's time longer. */
+    /** Runs in the background so that an unresponsive agent does not extend the timeout. */
     private void requestAgentShutdownAsync() {
         if (replica.manifest().spec().guestAgent()
                 && replica.hasActiveGuest()

@@ -7,12 +7,12 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * One process of this boot for good: a process number alone is reused.
- *
+ * Uniquely identifies a process within one boot. The start time is included because PIDs are
+ * reused.
  * @param startTicks field 22 of {@code /proc/<pid>/stat}
  */
 public record ProcessId(long pid, long startTicks) {
-    /** Never alive. */
+    /** A placeholder that is never alive. */
     static final ProcessId NONE = new ProcessId(0, 0);
 
     private static final int STATE_FIELD = 0;
@@ -22,7 +22,7 @@ public record ProcessId(long pid, long startTicks) {
         return readStat(pid).map(fields -> new ProcessId(pid, Long.parseLong(fields[START_TICKS_FIELD])));
     }
 
-    /** Whether it can still do anything; a zombie cannot, once all its threads have ended. */
+    /** Returns true if any thread of the process has not exited yet. */
     public boolean isAlive() {
         var fields = readStat(pid);
         if (fields.isEmpty() || Long.parseLong(fields.get()[START_TICKS_FIELD]) != startTicks) {
@@ -32,7 +32,10 @@ public record ProcessId(long pid, long startTicks) {
         return !(state.equals("Z") || state.equals("X")) || hasOtherThreads();
     }
 
-    /** A leader's zombie may stay while a thread hangs in the kernel, its files still open. */
+    /**
+     * Detects threads that outlive the main thread. Such a thread can hang in the kernel and keep
+     * the process's files open.
+     */
     private boolean hasOtherThreads() {
         try (var tasks = Files.list(Path.of("/proc/" + pid + "/task"))) {
             return tasks.count() > 1;
@@ -41,14 +44,17 @@ public record ProcessId(long pid, long startTicks) {
         }
     }
 
-    /** SIGKILL. The handle compares start times once more before it signals. */
+    /** Sends SIGKILL. {@link ProcessHandle} rechecks the start time before it signals. */
     void kill() {
         if (isAlive()) {
             ProcessHandle.of(pid).filter(_ -> isAlive()).ifPresent(ProcessHandle::destroyForcibly);
         }
     }
 
-    /** The fields after the command name, which may itself hold blanks and parentheses. */
+    /**
+     * Returns the fields of the stat file that follow the command name. That name may contain
+     * spaces and parentheses.
+     */
     private static Optional<String[]> readStat(long pid) {
         try {
             var line =

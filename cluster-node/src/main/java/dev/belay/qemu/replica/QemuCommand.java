@@ -29,11 +29,14 @@ import java.util.function.IntFunction;
 import java.util.regex.Pattern;
 
 /**
- * Command lines and block nodes. Names and PCI addresses are fixed by the spec alone, so that a
- * second replica on another server can be made the same (lockstep, live migration).
+ * Builds the command lines and block nodes for QEMU and the storage daemon. Device names and PCI
+ * addresses depend only on the spec, so another server can build an identical machine for live
+ * migration or lockstep (QEMU COLO).
  *
- * <p>A disk's graph is {@code vd<k> (raw) → leg<k>L.e<epoch> (nbd) → storage daemon}. {@code vd<k>}
- * never changes its name: every later level is reached by reopening it over another graph.
+ * <p>The guest's disk number {@code k} is attached to the top block node, {@code vd<k>}. Its child
+ * is an NBD client for the local disk copy, which the storage daemon exports. The child's name
+ * includes the epoch, a number that increases with each new instance of the VM. To enable mirroring
+ * or lockstep, Belay reopens the top node with a different child.
  */
 public final class QemuCommand {
     public static final int MAX_NICS = 4;
@@ -45,10 +48,12 @@ public final class QemuCommand {
     private static final String VIDEO_SLOT = "0x2";
     private static final String SATA_SLOT = "0x1c";
 
-    /** A VM has at most 16 disks, so none reaches this slot. */
+    /**
+     * This slot is within the range reserved for {@link #MAX_DISKS} disks. It is free because a
+     * valid spec has at most 16 disks.
+     */
     private static final String RNG_SLOT = "0x1a";
 
-    /** Their devices are called so, with a number. */
     static final String CD_DRIVE_ID_PREFIX = "cdrom";
 
     private static final String USB_SLOT = "0x1d";
@@ -56,7 +61,8 @@ public final class QemuCommand {
             "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny";
 
     /**
-     * With vhost these features depend on the kernel, and would block migration to an older one.
+     * Disables the vhost features that depend on the kernel version, because they would prevent
+     * migration to a server with an older kernel.
      */
     private static final String PORTABLE_VHOST_OPTIONS =
             ",queue_reset=off,guest_tunnel=off,guest_tunnel_csum=off,host_tunnel=off,host_tunnel_csum=off";
@@ -70,6 +76,7 @@ public final class QemuCommand {
     private QemuCommand() {}
 
     /**
+     * Returns the QEMU command line for a VM that runs on its local disk copies.
      * @param machine a versioned machine type
      */
     public static List<String> qemuArgs(
@@ -90,7 +97,9 @@ public final class QemuCommand {
     }
 
     /**
-     * @param diskNodeArgs the nodes that one stands on, up to its topmost, by its number
+     * Returns a QEMU command line with custom block graphs.
+     * @param diskNodeArgs maps a disk's index to the arguments for its block nodes, including the
+     * top node
      */
     public static List<String> qemuArgs(
             QemuSettings settings,
@@ -110,7 +119,10 @@ public final class QemuCommand {
         return args;
     }
 
-    /** Up to the first card: what does not depend on the replica's part. */
+    /**
+     * Returns all arguments except those for NICs and disks, which depend on how the VM is
+     * replicated.
+     */
     public static List<String> commonArgs(
             QemuSettings settings,
             String machine,
@@ -125,7 +137,8 @@ public final class QemuCommand {
                 .firmwareImage(spec.firmware())
                 .ifPresent(firmwareImage -> args.addAll(List.of("-blockdev", uefiFirmwareNode(firmwareImage).toString())));
         if (spec.flashDiskIndex().isPresent()) {
-            // Only the firmware may write there, or the guest's system could change the keys.
+            // Only the firmware may write to the flash. Otherwise the guest OS could change the
+            // Secure Boot keys.
             args.addAll(List.of("-global", "driver=cfi.pflash01,property=secure,value=on"));
         }
         args.addAll(cpuArgs(settings, spec));
@@ -139,7 +152,7 @@ public final class QemuCommand {
             args.addAll(List.of("-global", "apic-common.vapic=off"));
         }
         args.addAll(startupArgs);
-        // Its end alone would not tell whether the guest or somebody else ended it.
+        // Pause instead of exiting, because an exit would not show whether the guest caused it.
         args.addAll(List.of("-action", "panic=pause,shutdown=pause"));
         args.addAll(
                 monitorArgs(
@@ -174,7 +187,7 @@ public final class QemuCommand {
 
     private static void addHardware(VmSpec spec, ReplicaFiles files, List<String> args) {
         var hardware = spec.hardware();
-        // Windows and license managers read the serial number, too.
+        // Also use the UUID as the serial number, which Windows and license managers read.
         hardware.uuid()
                 .ifPresent(uuid ->
                         args.addAll(List.of("-uuid", uuid, "-smbios", "type=1,serial=" + uuid)));
@@ -196,13 +209,13 @@ public final class QemuCommand {
     }
 
     /**
-     * QEMU reads its time zone only to set the guest's clock at startup, so a fixed offset will do
-     * and the server needs no zone files.
+     * Returns QEMU's environment variables. QEMU reads its time zone only to set the guest's clock
+     * at startup, so a fixed offset is enough and the server needs no zone files.
      */
     public static List<String> environment(VmSpec spec, Instant now) {
         return spec.hardware().timeZone().stream()
                 .map(zone -> ZoneId.of(zone).getRules().getOffset(now).getTotalSeconds() / 60)
-                // POSIX counts westward.
+                // POSIX offsets are positive west of Greenwich.
                 .map(offsetMinutes ->
                         "TZ=VMT%s%d:%02d"
                                 .formatted(
@@ -212,7 +225,7 @@ public final class QemuCommand {
                 .toList();
     }
 
-    /** The guest agent knows its device by this name. */
+    /** Adds a virtio port under the name that the guest agent looks for. */
     private static void addGuestAgent(ReplicaFiles files, List<String> args) {
         args.addAll(List.of("-device", "virtio-serial-pci,id=agentbus0,addr=" + AGENT_SLOT));
         args.addAll(
@@ -227,7 +240,7 @@ public final class QemuCommand {
                         "virtserialport,bus=agentbus0.0,chardev=agent0,name=org.qemu.guest_agent.0"));
     }
 
-    /** What a guest takes its processor for; empty: what QEMU takes when it is told nothing. */
+    /** Returns the value of the {@code -cpu} option, or an empty string for QEMU's default. */
     public static String cpuOption(QemuSettings settings, VmSpec spec) {
         var cpu =
                 spec.hardware()
@@ -250,13 +263,16 @@ public final class QemuCommand {
             args.addAll(List.of("-cpu", cpu));
         }
         if (spec.guestOs() == GuestOs.WINDOWS) {
-            // It keeps the clock of the machine in local time.
+            // Windows keeps the hardware clock in local time.
             args.addAll(List.of("-rtc", "base=localtime,driftfix=slew"));
         }
         return args;
     }
 
-    /** A disk behind all others, and no CD drive: kernels of cloud images know few devices. */
+    /**
+     * Attaches the cloud-init data as the last disk. A CD drive would not work with cloud images
+     * whose kernels lack a driver for it.
+     */
     private static void addCloudInitDisk(ReplicaFiles files, List<String> args) {
         args.addAll(
                 List.of(
@@ -277,7 +293,6 @@ public final class QemuCommand {
         return node;
     }
 
-    /** The controller of SATA disks and CD drives, and the latter. */
     private static void addSataDevices(VmSpec spec, List<String> args) {
         if (Slots.devices(spec).stream().anyMatch(device -> device.bus() == Slots.Bus.SATA)) {
             args.addAll(List.of("-device", "ich9-ahci,id=ahci0,addr=" + SATA_SLOT));
@@ -305,14 +320,19 @@ public final class QemuCommand {
                                         BootIndexes.option(spec, drive))));
     }
 
-    /** The node of a medium in drive {@code index}. Another file has another name. */
+    /**
+     * Returns the block node for an ISO in the given drive. Each path gets a distinct node name.
+     */
     static ObjectNode isoNode(int index, String path) {
         var pathHash = UUID.nameUUIDFromBytes(path.getBytes(StandardCharsets.UTF_8)).toString();
-        // QEMU takes 31 characters.
+        // QEMU limits node names to 31 characters.
         return readOnlyNode("cd" + index + "." + pathHash.substring(0, 23), path);
     }
 
-    /** Several people may look at the same time. The mouse of such a tablet is where theirs is. */
+    /**
+     * Adds a VNC display that several clients can share. The USB tablet keeps the guest's pointer
+     * aligned with the client's.
+     */
     private static void addDisplay(ReplicaFiles files, List<String> args) {
         args.addAll(List.of("-device", "VGA,id=video0,addr=" + VIDEO_SLOT));
         args.addAll(List.of("-device", "qemu-xhci,id=usb0,addr=" + USB_SLOT));
@@ -324,7 +344,8 @@ public final class QemuCommand {
     }
 
     /**
-     * @param type a versioned one
+     * Returns the value of the {@code -machine} option.
+     * @param type a versioned machine type
      */
     public static String machineOption(QemuSettings settings, String type, VmSpec spec) {
         return type
@@ -335,9 +356,11 @@ public final class QemuCommand {
     }
 
     /**
-     * The code alone. QEMU does not mark a flash as changed when it writes there, so a second copy
-     * would lack variables that were kept in one. Without it they are in the guest's memory. Only
-     * Secure Boot cannot do without.
+     * Returns the read-only block node for the UEFI firmware.
+     *
+     * <p>Only a Secure Boot VM also gets a flash device for its UEFI variables; other VMs keep them
+     * in guest memory. The flash is avoided because QEMU does not mark written flash pages as
+     * dirty, so a second instance of the VM would miss those writes.
      */
     private static ObjectNode uefiFirmwareNode(Path firmwareImage) {
         return JSON.createObjectNode()
@@ -389,7 +412,7 @@ public final class QemuCommand {
         };
     }
 
-    /** The nodes of a disk as an ordinary replica has them. */
+    /** Returns the arguments for the whole block graph of a disk that uses only its local copy. */
     public static List<String> localDiskArgs(
             QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
         var args = new ArrayList<>(localCopyArgs(settings, epoch, spec, index, port));
@@ -397,7 +420,6 @@ public final class QemuCommand {
         return args;
     }
 
-    /** This server's copy of a disk. */
     public static List<String> localCopyArgs(
             QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
         return List.of("-blockdev", localCopyNode(settings, epoch, spec, index, port).toString());
@@ -408,7 +430,7 @@ public final class QemuCommand {
         return localNode(localCopyName(index, epoch), settings, epoch, spec, index, port);
     }
 
-    /** A node for this server's copy of a disk. */
+    /** Returns a block node that accesses this server's copy of a disk. */
     public static ObjectNode localNode(
             String name, QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
         var disk = spec.disks().get(index);
@@ -420,7 +442,7 @@ public final class QemuCommand {
         return disk.readOnly() ? node.put("read-only", true) : node;
     }
 
-    /** What the guest's disk stands on, whatever is below it. */
+    /** Returns the arguments for the node to which the guest's disk device is attached. */
     public static List<String> topNodeArgs(int index, String childNode) {
         return topNodeArgs(index, childNode, false);
     }
@@ -430,7 +452,7 @@ public final class QemuCommand {
                 JSON.createObjectNode()
                         .put("driver", "raw")
                         .put("node-name", topNodeName(index))
-                        // What the guest frees is free on the server's disk, too.
+                        // Blocks that the guest discards are also freed on the server's disk.
                         .put("discard", "unmap")
                         .put("file", childNode);
         if (readOnly) {
@@ -439,10 +461,14 @@ public final class QemuCommand {
         return List.of("-blockdev", node.toString());
     }
 
-    /** What fails stops the guest, which may do better elsewhere. */
+    /**
+     * Returns the arguments for a disk's device. An I/O error normally pauses the guest, because
+     * the disk may still work on another server.
+     */
     public static List<String> diskDeviceArgs(VmSpec spec, int index) {
         if (spec.disks().get(index).isInternal()) {
-            // The flash is part of the machine, and only the node uses the TPM's disk.
+            // Internal disks hold UEFI variables or TPM state, and the guest does not see them as
+            // disks.
             return List.of();
         }
         var disk = Slots.disk(spec, index);
@@ -464,9 +490,10 @@ public final class QemuCommand {
     }
 
     /**
-     * A sector that cannot be read is the guest's own matter where no other server has it: of a
-     * mirrored disk the other copy was tried before. Two in lockstep must not hear different
-     * things.
+     * Returns true if read errors are passed to the guest instead of pausing it. That is done when
+     * no other server could supply the sector: either the disk exists only on this server, or the
+     * read has already failed on the mirror too. In lockstep (level SYSTEM) errors are never passed
+     * on, because both instances must see the same results.
      */
     private static boolean reportsReadErrors(VmSpec spec, int index) {
         var kind = spec.disks().get(index).kind();
@@ -474,7 +501,7 @@ public final class QemuCommand {
                 && (kind == DiskKind.MIRRORED || kind == DiskKind.LOCAL);
     }
 
-    /** The number of the disk whose device, or a part of it, has this path in QEMU. */
+    /** Returns the index of the disk to which a QEMU object (QOM) path belongs. */
     static OptionalInt diskIndexOfPath(String qomPath) {
         var device = DISK_QOM_PATH.matcher(qomPath);
         return device.find()
@@ -483,8 +510,9 @@ public final class QemuCommand {
     }
 
     /**
-     * For a QEMU before 9.2, which names only the node. During a sync that is a filter, which could
-     * be on any disk.
+     * Returns the index of the disk to which a block node belongs. QEMU before 9.2 reports I/O
+     * errors without a QOM path. While disks are being copied, the reported node is a filter whose
+     * name does not identify a disk, so disk 0 is assumed.
      */
     static OptionalInt diskIndexOfNode(String nodeName) {
         return nodeName.startsWith("libvirt-")
@@ -502,7 +530,10 @@ public final class QemuCommand {
         return nbd.put("export", export).put("reconnect-delay", 0).put("discard", "unmap");
     }
 
-    /** The storage daemon; its disks come by QMP, where an error is a plain answer. */
+    /**
+     * Returns the storage daemon's command line. Disks are added later through QMP, which reports
+     * errors as ordinary replies.
+     */
     public static List<String> storageDaemonArgs(QemuSettings settings, ReplicaFiles files) {
         var args = new ArrayList<String>();
         args.add(settings.storageDaemon().toString());
@@ -520,7 +551,9 @@ public final class QemuCommand {
     }
 
     /**
-     * {@link ReplicaCleaner} knows our processes by its first two words, also those of earlier versions.
+     * Returns the QMP monitor arguments. The first two must stay stable, because {@link
+     * ReplicaCleaner} uses them to recognize Belay's processes, including those of earlier
+     * versions.
      */
     private static List<String> monitorArgs(
             String chardevFlag, String monitorFlag, String monitorOptions, ReplicaFiles files, Role role) {
@@ -539,7 +572,10 @@ public final class QemuCommand {
         return "leg" + index + "L." + epoch;
     }
 
-    /** Carries the epoch: once it is deleted, a stale writer is refused by the disk itself. */
+    /**
+     * Returns the NBD export name. It includes the epoch, so deleting the export locks out a stale
+     * writer.
+     */
     public static String exportName(VmSpec spec, int index, Epoch epoch) {
         return spec.name() + "-" + spec.disks().get(index).name() + "." + epoch;
     }
@@ -548,7 +584,7 @@ public final class QemuCommand {
         return "0x" + Integer.toHexString(slot);
     }
 
-    /** A comma ends an option, unless doubled. */
+    /** Doubles commas, which would otherwise end a QEMU option. */
     public static String escapeOption(String value) {
         return value.replace(",", ",,");
     }

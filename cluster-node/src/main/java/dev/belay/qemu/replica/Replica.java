@@ -25,13 +25,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One replica while it lives: hears its QEMU and its storage daemon, and notices the end. A mirror
- * has no QEMU.
+ * One VM's instance on this server. It handles events from QEMU and the storage daemon, and detects
+ * their exit.
+ *
+ * <p>Replicas on two servers can form a pair. The primary runs the guest. Its peer is either a
+ * secondary, which runs a standby copy of the guest, or a mirror, which only stores disk copies.
  *
  * <pre>
- *  STARTING --cont--> RUNNING --QEMU gone--> ENDED
- *     |                                        ^
- *     +-----------------QEMU gone--------------+   (no event: start() fails instead)
+ *  STARTING --guest starts--> RUNNING --QEMU exits--> ENDED
+ *     |                                                 ^
+ *     +----------QEMU exits (the start fails)-----------+
  * </pre>
  */
 public final class Replica {
@@ -89,7 +92,7 @@ public final class Replica {
         this.connections = new ReplicaQmp(this, exitMonitor, guestEvents, clock);
     }
 
-    /** The replica ended, and nothing of it is left but its taps and its folder. */
+    /** Returns true if the replica has terminated and only its taps and directory remain. */
     public boolean isCleanedUp() {
         return exitMonitor.isCleanedUp();
     }
@@ -114,7 +117,6 @@ public final class Replica {
         return manifest.taps();
     }
 
-    /** Whether the replica runs, or has ended and that was not told yet. */
     public boolean isRunningOrExitUnreported() {
         return isRunning() || exitMonitor.isExitUnreported();
     }
@@ -123,12 +125,15 @@ public final class Replica {
         return phase.get() == Phase.ENDED;
     }
 
-    /** Whether the guest lives here, and is no copy that follows another one. */
+    /** Returns true if the replica is running and is neither a mirror nor a secondary. */
     public boolean hasActiveGuest() {
         return isRunning() && !isMirror() && !(pairRole instanceof PairRole.Secondary);
     }
 
-    /** Like {@link #hasActiveGuest}, but false while a pair's file exists and has not been applied. */
+    /**
+     * Works like {@link #hasActiveGuest}, but returns false while the pair role is unknown. After a
+     * Belay restart, the role is unknown until it has been restored from disk.
+     */
     boolean hasConfirmedActiveGuest() {
         return (pairListener != null || Files.notExists(files.pairState())) && hasActiveGuest();
     }
@@ -141,7 +146,7 @@ public final class Replica {
         return tpmSaver;
     }
 
-    /** Tells what the guest's clock has lost because its agent does not set it. */
+    /** Returns how far the guest's clock is behind, if the guest agent could not correct it. */
     public Optional<Duration> clockLag() {
         return clock.lag();
     }
@@ -164,8 +169,8 @@ public final class Replica {
     }
 
     /**
-     * Waits until nothing for a pair uses the replica's files any more: call it before they are
-     * cleared away or replaced.
+     * Waits until replication has stopped using the replica's files. Call this before deleting or
+     * replacing them.
      */
     public void awaitPairClosed() {
         var listener = pairListener;
@@ -175,8 +180,8 @@ public final class Replica {
     }
 
     /**
-     * Lets the guest try again what its disk refused. A pair that begins or ends meanwhile
-     * continues the guest itself.
+     * Resumes the guest so that it retries failed disk I/O. This is skipped while a pair is being
+     * formed or dissolved, because that operation resumes the guest itself.
      */
     private synchronized void retryDiskIo() {
         var client = qmp();
@@ -191,7 +196,10 @@ public final class Replica {
         }
     }
 
-    /** Stops a guest that is alone: it would go on, and hear that nothing can be read. */
+    /**
+     * Pauses the guest after the loss of its disks, unless the replica is paired. Otherwise the
+     * guest would keep running and see read errors.
+     */
     synchronized void pauseUnpairedGuest() {
         var client = qmp();
         if (client != null && pairListener == null && !isDetached()) {
@@ -204,7 +212,6 @@ public final class Replica {
         pairListener = listener;
     }
 
-    /** Puts its taps into their bridges; while it follows another one they are in none. */
     public void attachTapsToBridges() {
         var nics = manifest.spec().nics();
         for (var k = 0; k < nics.size(); k++) {
@@ -212,15 +219,16 @@ public final class Replica {
         }
     }
 
-    /** Changes the manifest, on the disk first. */
+    /** Replaces the manifest, first on disk and then in memory. */
     public void saveManifest(Manifest newManifest) throws IOException {
         newManifest.write(files.manifest());
         manifest = newManifest;
     }
 
     /**
-     * Its guest has left this server's disks for another's. Their daemon may hang in the kernel: it
-     * is killed and not waited for, and what it still writes goes into a copy that is outdated.
+     * Detaches from this server's disks after the guest has stopped using them. The storage daemon
+     * may hang in the kernel, so this method kills it but does not wait for its exit. Late writes
+     * are harmless, because the local copy is already marked outdated.
      */
     public void abandonLocalDisks() throws IOException {
         var daemon = manifest.storage();
@@ -230,14 +238,14 @@ public final class Replica {
     }
 
     /**
-     * Whether its QEMU waits for a guest that still runs elsewhere: until then the replica lives by
-     * its disks alone.
+     * Sets whether QEMU is waiting for an incoming live migration. Until the guest arrives, the
+     * replica counts as a mirror.
      */
     public void setAwaitingMigration(boolean awaiting) {
         awaitingMigration = awaiting;
     }
 
-    /** The program whose end is the end of the replica. */
+    /** Returns the process whose exit terminates the replica. */
     Optional<Manifest.WatchedProcess> mainProcess() {
         return awaitingMigration ? manifest.storage() : manifest.mainProcess();
     }
@@ -246,7 +254,10 @@ public final class Replica {
         return awaitingMigration || manifest.isMirror();
     }
 
-    /** Takes away the QEMU that waited for a guest, and all that was made for it. */
+    /**
+     * Removes the QEMU that was waiting for an incoming migration, along with its TPM emulator and
+     * taps.
+     */
     public void removeMigrationTarget() throws IOException {
         var previous = manifest;
         saveManifest(previous.withoutQemu().withTaps(List.of()));
@@ -254,17 +265,20 @@ public final class Replica {
         cleaner.removeGuest(previous);
     }
 
-    /** From here on the guest may run, and so have failures worth telling. */
+    /** Enables the reporting of guest failures, because the guest may run from now on. */
     public void onGuestStarting() {
         guestEvents.onGuestStarting();
     }
 
-    /** Notes that the guest's CPUs run. Returns false if the replica is gone already. */
+    /**
+     * Records that the guest's CPUs are running. Returns false if the replica has already
+     * terminated.
+     */
     public boolean markRunning() {
         return phase.compareAndSet(Phase.STARTING, Phase.RUNNING);
     }
 
-    /** Notes that the replica has ended. Returns false if its guest's CPUs have never run. */
+    /** Records that the replica has terminated. Returns false if the guest's CPUs never ran. */
     boolean markTerminated() {
         boolean wasRunning = phase.getAndSet(Phase.ENDED) == Phase.RUNNING;
         var client = qmp();
@@ -274,7 +288,6 @@ public final class Replica {
         return wasRunning;
     }
 
-    /** Returns its connections to QEMU and the storage daemon. */
     public ReplicaQmp connections() {
         return connections;
     }
@@ -283,17 +296,16 @@ public final class Replica {
         return connections.qmp();
     }
 
-    /** Fails when its storage daemon does not answer. */
+    /** Returns the connection to the storage daemon, or throws if the daemon is not responding. */
     public QmpClient storageQmp() {
         return connections.storageQmp();
     }
 
-    /** From here on the end of the replica is noticed. */
     public void watchMainProcess() {
         exitMonitor.watch();
     }
 
-    /** Finds out what happened while no process of the node watched. */
+    /** Handles guest state changes that Belay missed while it was not connected to QEMU. */
     void reconcileGuestState(QmpClient client) {
         var status = Await.result(client.execute("query-status", COMMAND_TIMEOUT));
         switch (status.path("status").asText()) {
@@ -303,7 +315,8 @@ public final class Replica {
             case GuestStopMonitor.STATUS_INTERNAL_ERROR -> killAfterInternalError();
             case GuestSuspendHandler.STATUS_SUSPENDED -> suspendHandler.wake();
             case "prelaunch" -> {
-                // The process that started it died before it said cont: nobody will now.
+                // Belay exited after launching this QEMU but before sending "cont", so the guest
+                // would never run.
                 log.warn("{} never finished starting; killing it", runRight());
                 killMainProcess();
             }
@@ -311,7 +324,7 @@ public final class Replica {
         }
     }
 
-    /** What is wrong with a guest that runs, as far as that can be seen; for people. */
+    /** Returns a user-facing description of any detected problem with the running guest. */
     public Optional<String> problem() {
         return isRunning() && (!isMirror() || manifest.spec().runsOnXen())
                 ? guestEvents.problem()
@@ -324,19 +337,25 @@ public final class Replica {
                 : Optional.empty();
     }
 
-    /** What keeps clients from the guest. A replica that follows another is in no bridge. */
+    /**
+     * Repairs the guest's bridge connections and returns any remaining problem. A secondary is
+     * skipped, because it is not on a bridge.
+     */
     private Optional<String> repairNetwork() {
         return pairRole instanceof PairRole.Secondary
                 ? Optional.empty()
                 : GuestNics.repair(manifest.taps(), manifest.spec().nics());
     }
 
-    /** Whether the guest stands still for a disk; also true when QEMU does not answer. Blocks. */
+    /**
+     * Returns true if the guest is paused on a disk error or QEMU does not respond. This method
+     * blocks.
+     */
     private boolean mayBePausedOnDiskError() {
         return guestStatus().filter(status -> !status.equals(GuestStopMonitor.STATUS_IO_ERROR)).isEmpty();
     }
 
-    /** The state of the guest in QEMU's words; empty: QEMU does not answer. Blocks. */
+    /** Returns QEMU's run state, or empty if QEMU does not respond. This method blocks. */
     Optional<String> guestStatus() {
         if (manifest.spec().runsOnXen()) {
             return Optional.of("running");
@@ -355,7 +374,6 @@ public final class Replica {
         return connections.diskFile(diskIndex);
     }
 
-    /** How long its guest may take to switch itself off. */
     public Duration shutdownTimeout() {
         return Duration.ofSeconds(manifest.spec().shutdown().seconds());
     }
@@ -364,17 +382,15 @@ public final class Replica {
         return powerButton;
     }
 
-    /** By what people reach the guest itself. */
     public GuestChannelFactory channels() {
         return channels;
     }
 
-    /** Whether somebody holds back what its guest writes. */
+    /** Returns true while a {@link GuestFreezeSession} is active. */
     boolean isFreezeInProgress() {
         return freezeInProgress.get();
     }
 
-    /** False if that is so already. */
     boolean tryBeginFreeze() {
         return freezeInProgress.compareAndSet(false, true);
     }
@@ -383,7 +399,7 @@ public final class Replica {
         freezeInProgress.set(false);
     }
 
-    /** Notes why its disks could not be resized; empty: they were. */
+    /** Records why the disks could not be resized. An empty value means success. */
     public void setResizeFailure(Optional<String> failure) {
         resizeFailure = failure;
     }
@@ -392,7 +408,6 @@ public final class Replica {
         return media;
     }
 
-    /** Asks the guest once to power off. */
     void requestPowerOff() {
         if (manifest.spec().runsOnXen()) {
             new XenGuest(this).shutDown();
@@ -407,10 +422,14 @@ public final class Replica {
         }
     }
 
-    /** Ends a QEMU whose guest is off: it stands until it is told to. */
+    /**
+     * Terminates QEMU after the guest has powered off, because QEMU is configured to pause rather
+     * than exit.
+     */
     private void quit() {
         var client = qmp();
-        // libvirt ends or resets its own QEMU, unless it is down.
+        // An adopted VM was launched by libvirt, so libvirt terminates or resets its QEMU. If
+        // libvirt is down, the thread below kills QEMU.
         if (client != null && manifest.spec().adopted().isEmpty()) {
             client.execute("quit", COMMAND_TIMEOUT);
         }
@@ -423,7 +442,7 @@ public final class Replica {
                 });
     }
 
-    /** Kills a replica whose guest QEMU has given up: only a reset would get it to run again. */
+    /** Kills the replica, because only a reset could get the guest running again. */
     private void killAfterInternalError() {
         log.error(
                 "{} is being killed because QEMU can no longer run the guest: {}",
@@ -438,9 +457,9 @@ public final class Replica {
     }
 
     /**
-     * Kills a QEMU that is stuck on its local disks, and reports the end without waiting for it.
-     * Only once those are outdated: the guest never runs again, but pending writes may still reach
-     * them.
+     * Kills a QEMU that is stuck on its local disks, and reports the exit without waiting for it.
+     * The disks must already be marked outdated: the guest never runs again, but its pending writes
+     * may still reach them.
      */
     public void abandonStuckQemu() throws IOException {
         var stuckProcess = manifest.qemu().orElseThrow().program();
@@ -456,7 +475,7 @@ public final class Replica {
         mainProcess().ifPresent(process -> process.program().kill());
     }
 
-    /** Returns false if the replica has not ended in time. Blocks. */
+    /** Blocks until the replica has terminated. Returns false on timeout. */
     public boolean awaitExit(Duration timeout) {
         return exitMonitor.await(timeout);
     }
@@ -471,7 +490,8 @@ public final class Replica {
 
     void onQemuEvent(String name, JsonNode data) {
         if (name.equals("SHUTDOWN") && manifest.spec().adopted().isPresent()) {
-            // libvirt does not wait for the TPM's state to be saved.
+            // libvirt terminates QEMU without waiting for the TPM state to be saved, so handle the
+            // event immediately.
             guestEvents.onEvent(name, data);
             afterSavingTpm(() -> {});
         } else if (name.equals("SHUTDOWN")) {
@@ -487,7 +507,10 @@ public final class Replica {
         pauses.onEvent(name);
     }
 
-    /** A guest shuts its TPM down just before it powers off, which ends QEMU. */
+    /**
+     * Saves the TPM state before running {@code next}. A guest shuts its TPM down just before it
+     * powers off, and that state must be saved before QEMU exits.
+     */
     private void afterSavingTpm(Runnable next) {
         if (tpmSaver.hasTpm() && tpmSaver.isSavingAllowed()) {
             Thread.ofVirtual().start(() -> saveTpmThen(next));

@@ -14,7 +14,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Grants a replica's confined processes what they need at each stage, and nothing else. */
+/**
+ * Controls which files and sockets a VM's confined (sandboxed) QEMU and storage daemon may open.
+ * Each process gets only the access that it currently needs.
+ */
 public record ReplicaAccess(QemuSettings settings, Replica replica) {
     private static final String STARTUP_GROUP = "startup";
     private static final String PEER_GROUP = "peer";
@@ -28,7 +31,10 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         grants.set("own", baseGrants);
     }
 
-    /** Lets the storage daemon open these disks, and the files that they depend on. Blocks. */
+    /**
+     * Lets the storage daemon open these disks and the files that they depend on. This method
+     * blocks.
+     */
     public void allowDisks(List<Integer> diskIndexes) throws IOException {
         var grants = replica.files().grants(Role.STORAGE);
         if (grants.isConfined()) {
@@ -61,7 +67,8 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
     }
 
     /**
-     * Call before the guest runs: with /dev/net/tun, QEMU could attach to another VM's idle tap.
+     * Revokes the access that QEMU needs only at startup. Call this before the guest runs, because
+     * a compromised QEMU could use /dev/net/tun to attach to another VM's tap device.
      */
     public void revokeStartupGrants() {
         qemuGrants().set(STARTUP_GROUP, List.of());
@@ -117,7 +124,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         return grants;
     }
 
-    /** Lets QEMU connect to its secondary, mirror or migration target. */
+    /** Lets QEMU connect to the server to which the VM is replicated or migrated. */
     public void allowPeer(PairAddress peer) {
         var ports =
                 Stream.concat(
@@ -128,7 +135,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         }
     }
 
-    /** Another VM may get the peer's ports next. */
+    /** Revokes access to the peer's ports, which may be assigned to another VM next. */
     public void revokePeer() {
         qemuGrants().revoke(PEER_GROUP);
     }

@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes away what a replica consists of. Every step may be repeated, since any process that did it
- * may have died in the middle. Blocks.
+ * Kills the processes and removes the resources of a replica (one VM's instance on this server).
+ * Every step is idempotent, because Belay may crash partway through. All methods block.
  */
 public final class ReplicaCleaner {
     private static final Logger log = LoggerFactory.getLogger(ReplicaCleaner.class);
@@ -42,11 +42,12 @@ public final class ReplicaCleaner {
     }
 
     /**
-     * Kills all processes of the replica and returns when they are gone; with them their exports
-     * and the locks of their disks.
+     * Kills all processes of the replica and waits for them to exit, which releases their exports
+     * and disk locks.
      */
     static void kill(ReplicaFiles files, Optional<Manifest> manifest) {
-        // First, so that libvirt cannot add a QEMU after the search.
+        // Cancel any pending libvirt start first, so that no QEMU can appear after the process
+        // search below.
         manifest.map(Manifest::spec)
                 .filter(spec -> !spec.runsOnXen())
                 .ifPresent(spec -> LibvirtGuest.cleanUp(files, spec));
@@ -59,7 +60,7 @@ public final class ReplicaCleaner {
         killAll(processes);
     }
 
-    /** Like kill, but trusts the manifest, which spares a search through all processes. */
+    /** Kills only the processes in the manifest, which avoids a scan of /proc. */
     static void killListedProcesses(Manifest manifest) {
         var processes = new HashSet<ProcessId>();
         manifest.qemu().ifPresent(process -> addTo(processes, process));
@@ -88,7 +89,7 @@ public final class ReplicaCleaner {
         }
     }
 
-    /** Of a replica that keeps its disks. */
+    /** Removes the guest's processes and taps, but leaves the storage daemon running. */
     void removeGuest(Manifest manifest) {
         var processes = new HashSet<ProcessId>();
         manifest.qemu().ifPresent(process -> addTo(processes, process));
@@ -108,7 +109,10 @@ public final class ReplicaCleaner {
         }
     }
 
-    /** A Xen guest outlives a watchdog that was killed, though without its disks. */
+    /**
+     * Blocks a Xen guest's network output. Unlike QEMU, a Xen guest keeps running when its watchdog
+     * process is killed, although it loses its disks.
+     */
     void blockXenOutput(Manifest manifest) {
         if (manifest.spec().runsOnXen()) {
             packetFilter.mute(manifest.taps());
@@ -116,14 +120,14 @@ public final class ReplicaCleaner {
         }
     }
 
-    /** Taps and overlays; the processes must be gone. */
+    /** Removes the tap devices and disk overlay files. The processes must have exited. */
     void removeResources(Manifest manifest) {
         cleanUpLibvirtStart(manifest);
         removeTaps(manifest.taps());
         removeOverlays(manifest);
     }
 
-    /** Unless they are gone already. */
+    /** Removes the taps that still exist. */
     public void removeTaps(Manifest manifest) {
         removeTaps(manifest.taps().stream().filter(Taps::exists).toList());
     }
@@ -133,14 +137,20 @@ public final class ReplicaCleaner {
         packetFilter.release(taps);
     }
 
-    /** All but the taps, which are closed: a next epoch that starts soon takes them over. */
+    /**
+     * Works like {@link #removeResources}, but keeps the taps with their output blocked, so that
+     * the VM's next start can reuse them.
+     */
     void removeResourcesExceptTaps(Manifest manifest) {
         packetFilter.close(manifest.taps());
         cleanUpLibvirtStart(manifest);
         removeOverlays(manifest);
     }
 
-    /** A failed disk must not delay a failover. No other epoch uses these files. */
+    /**
+     * Deletes the overlays and only logs errors, because a failed disk must not delay a failover.
+     * Leftover files are harmless, because no later instance of the VM uses them.
+     */
     private void removeOverlays(Manifest manifest) {
         if (manifest.hasAbandonedLocalDisks()) {
             return;
@@ -155,7 +165,10 @@ public final class ReplicaCleaner {
         }
     }
 
-    /** Like clear, but leaves, closed, the taps that the next epoch takes over. */
+    /**
+     * Works like {@link #killAndRemove}, but keeps {@code reusedTaps} for the VM's next start and
+     * blocks their output.
+     */
     public void killAndRemoveExceptTaps(List<String> reusedTaps, ReplicaFiles files, Optional<Manifest> manifest)
             throws IOException {
         kill(files, manifest);
@@ -165,12 +178,13 @@ public final class ReplicaCleaner {
         }
     }
 
-    /** Takes away the taps that the next epoch does not take over. */
     public void removeTapsExcept(List<String> reusedTaps, Manifest manifest) {
         removeTaps(manifest.taps().stream().filter(tap -> !reusedTaps.contains(tap)).toList());
     }
 
-    /** Everything but the folder with the manifest. */
+    /**
+     * Kills the processes and removes all resources except the directory that holds the manifest.
+     */
     public void killAndRemove(ReplicaFiles files, Optional<Manifest> manifest) throws IOException {
         kill(files, manifest);
         if (manifest.isPresent()) {
@@ -179,8 +193,8 @@ public final class ReplicaCleaner {
     }
 
     /**
-     * Processes whose command line names a place under the folder as only ours do. Finds also what
-     * was started a moment before the node's JVM died, before the manifest could tell.
+     * Returns Belay's processes whose command line refers to the directory. Unlike the manifest,
+     * the result includes processes that were started just before a JVM crash.
      */
     public static Set<ProcessId> findProcessesUsing(Path dir) {
         var processes = new HashSet<ProcessId>();
@@ -197,7 +211,10 @@ public final class ReplicaCleaner {
         return processes;
     }
 
-    /** Of a folder in /proc; none when the process is gone. */
+    /**
+     * Returns the command line from a directory in /proc, or an empty list if the process has
+     * exited.
+     */
     public static List<String> readArguments(Path procDir) {
         try {
             var line = Files.readString(procDir.resolve("cmdline"), StandardCharsets.ISO_8859_1);

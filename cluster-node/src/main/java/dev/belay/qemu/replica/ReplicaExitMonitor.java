@@ -18,8 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notices the end of what a replica lives by: of its QEMU, or of a mirror's storage daemon. Then it
- * ends the rest, tells how it came to that, and clears away what is left.
+ * Detects the exit of a {@link Replica}'s main process, then kills the remaining processes, reports
+ * the cause and cleans up. The main process is QEMU, or the storage daemon if the replica runs no
+ * guest.
  */
 final class ReplicaExitMonitor {
     private static final Logger log = LoggerFactory.getLogger(ReplicaExitMonitor.class);
@@ -36,7 +37,7 @@ final class ReplicaExitMonitor {
     private volatile boolean exitUnreported;
     private volatile boolean cleanedUp;
 
-    /** Why this process killed it, if it was for a reason of its own. */
+    /** Present if Belay killed the replica on purpose. */
     private volatile Optional<String> killReason = Optional.empty();
 
     ReplicaExitMonitor(Replica replica, ReplicaCleaner cleaner, GuestEventHandler guestEvents, Consumer<ReplicaEvent> observer) {
@@ -46,7 +47,6 @@ final class ReplicaExitMonitor {
         this.observer = observer;
     }
 
-    /** The replica does not run any more, but that was not told yet. */
     boolean isExitUnreported() {
         return exitUnreported;
     }
@@ -55,7 +55,10 @@ final class ReplicaExitMonitor {
         return exitDetected.get();
     }
 
-    /** Nothing of the replica is left but its taps and its folder. */
+    /**
+     * Returns true if all resources have been removed, except for the tap devices and the runtime
+     * directory.
+     */
     boolean isCleanedUp() {
         return cleanedUp;
     }
@@ -64,7 +67,7 @@ final class ReplicaExitMonitor {
         killReason = Optional.of(reason);
     }
 
-    /** False when it has not ended in time. */
+    /** Waits until the exit has been handled. Returns false on timeout. */
     boolean await(Duration timeout) {
         try {
             exitHandled.copy().orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS).join();
@@ -74,7 +77,7 @@ final class ReplicaExitMonitor {
         }
     }
 
-    /** Notices the end from here on. */
+    /** Starts monitoring. Repeated calls have no effect. */
     void watch() {
         if (!watching.compareAndSet(false, true)) {
             return;
@@ -89,7 +92,10 @@ final class ReplicaExitMonitor {
         }
     }
 
-    /** Java looks after a process that is not its child every few seconds only. */
+    /**
+     * Waits for the watchdog process, which exits together with the main process. This is faster
+     * than {@code ProcessHandle.onExit}, which polls non-child processes only every few seconds.
+     */
     private void awaitWatchdogExit() {
         replica.watchdogs().awaitMainExit();
         if (!Await.until(EXIT_TIMEOUT, 1, () -> !replica.isMainProcessAlive())) {
@@ -102,7 +108,10 @@ final class ReplicaExitMonitor {
         Thread.ofVirtual().name("end-" + replica.runRight().vm()).start(this::awaitExitOrReconnect);
     }
 
-    /** A closed socket is the first sign of death, a little before the process is gone. */
+    /**
+     * Handles a closed QMP connection. A process closes its socket shortly before it exits, so this
+     * method waits briefly, and reconnects only if the process stays alive.
+     */
     private void awaitExitOrReconnect() {
         var deadline = TimeMark.after(EXIT_TIMEOUT);
         while (replica.isMainProcessAlive()) {
@@ -129,7 +138,8 @@ final class ReplicaExitMonitor {
         exitUnreported = replica.isRunning();
         boolean wasRunning = replica.markTerminated();
         if (!wasRunning) {
-            // start() cleans up and fails.
+            // The replica was still starting. The starting thread cleans up and reports the
+            // failure.
             exitHandled.complete(null);
             return;
         }
@@ -156,7 +166,10 @@ final class ReplicaExitMonitor {
         exitHandled.complete(null);
     }
 
-    /** Its end is told when all of it has ended: what hangs in the kernel may still write. */
+    /**
+     * Retries until all processes have exited. The exit must not be reported earlier, because a
+     * process that hangs in the kernel may still write to the disks.
+     */
     private void killRemainingProcesses() {
         while (true) {
             try {
@@ -175,7 +188,7 @@ final class ReplicaExitMonitor {
     }
 
     private Optional<WatchdogStatus> awaitExitStatus() {
-        // Looks are counted, and not time, as the machine may stand still between two of them.
+        // Count polls rather than time, because the whole machine may stall between two polls.
         for (int poll = 0; poll < MAX_EXIT_STATUS_POLLS; poll++) {
             var status =
                     WatchdogStatus.read(replica.files().watchdogStatus(replica.manifest().mainRole()));

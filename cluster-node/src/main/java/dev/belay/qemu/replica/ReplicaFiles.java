@@ -15,12 +15,18 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The run folder of one replica and what lies in it. */
+/**
+ * The runtime directory of a replica (one VM's instance on this server) and the files in it. The
+ * epoch is the instance's sequence number. Some files are used only while the replica is paired
+ * with a peer on another server; the primary of a pair replicates the VM to the secondary.
+ */
 public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     private static final Logger log = LoggerFactory.getLogger(ReplicaFiles.class);
     private static final int MAX_SOCKET_PATH_BYTES = 107;
 
-    /** The programs of a replica, each under a leash of its own. */
+    /**
+     * The processes of a replica. Each has its own watchdog process, which can pause or kill it.
+     */
     public enum Role {
         QEMU("qemu"),
         STORAGE("disks"),
@@ -42,7 +48,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
                 root(runDir).resolve(vm.value()).resolve(epoch.toString()), vm, epoch);
     }
 
-    /** Every replica's folder, also those whose manifest never came to be. */
+    /** Lists all replica directories, including those whose manifest was never written. */
     public static List<ReplicaFiles> listAll(Path runDir) {
         var replicas = new ArrayList<ReplicaFiles>();
         for (var vmDir : subdirectories(root(runDir), "[a-z][a-z0-9-]{0,39}")) {
@@ -51,7 +57,6 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return replicas;
     }
 
-    /** All epochs of one VM. */
     public static List<ReplicaFiles> listForVm(Path runDir, VmName vm) {
         return subdirectories(root(runDir).resolve(vm.value()), "e\\d{1,18}").stream()
                 .map(dir -> dir.getFileName().toString())
@@ -59,7 +64,6 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
                 .toList();
     }
 
-    /** What somebody else put there is nobody's replica. */
     private static List<Path> subdirectories(Path dir, String nameRegex) {
         if (!Files.isDirectory(dir)) {
             return List.of();
@@ -83,34 +87,41 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("manifest.json");
     }
 
-    /** What it is to its pair; absent while it is alone. */
+    /**
+     * Returns the file that stores the replica's role in its pair. It does not exist while the
+     * replica is unpaired.
+     */
     public Path pairState() {
         return dir.resolve("pair.json");
     }
 
-    /** This empty file is there once the replica has missed its partner of that epoch. */
+    /** Returns the marker file that is created when contact with the given peer is lost. */
     public Path peerLostMarker(Epoch peer) {
         return dir.resolve("missed-" + peer);
     }
 
-    /**
-     * One of the two inner sockets over which a primary's output passes a network card's filters.
-     */
+    /** Returns a socket that connects QEMU's network filters on a primary. */
     public Path filterSocket(String name) {
         return dir.resolve(name);
     }
 
-    /** What a copy of a disk holds, for whoever will fill it. */
+    /**
+     * Returns the checksum file for a disk. The primary uses the checksums to find the blocks that
+     * it must copy.
+     */
     public Path checksums(int diskIndex) {
         return dir.resolve("sums" + diskIndex);
     }
 
-    /** Exists if a verification found that this peer's disks differ from the primary's. */
+    /**
+     * Returns the marker file that is created when verification finds differences between the
+     * primary's and the peer's disks.
+     */
     public Path differencesMarker(Epoch peer) {
         return dir.resolve("differs." + peer);
     }
 
-    /** How often a primary has flushed the disks of this peer. */
+    /** Returns the file that records how many times the primary has flushed the peer's disks. */
     public Path flushCount(Epoch peer) {
         return dir.resolve("flushes." + peer);
     }
@@ -127,12 +138,18 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return StartDirectory.fromLink(libvirtLink());
     }
 
-    /** libvirt's QEMU must not reach the manifest or a watchdog. */
+    /**
+     * A QEMU launched by libvirt gets a separate directory, because it must not access the manifest
+     * or the watchdog sockets.
+     */
     private Path qemuSocketDir() {
         return startDirectory().map(StartDirectory::path).orElse(dir);
     }
 
-    /** This empty file exists while a secondary does not flush its overlays. */
+    /**
+     * Returns the marker file that exists while flushing is disabled for a secondary's overlay
+     * files.
+     */
     public Path unflushedMarker() {
         return dir.resolve("unflushed");
     }
@@ -149,42 +166,38 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve(role.baseName + ".status");
     }
 
-    /** What the program and its leash print. */
+    /** Returns the combined log of the process and its watchdog. */
     Path log(Role role) {
         return dir.resolve(role.baseName + ".log");
     }
 
-    /** The guest's serial console. */
     public Path serialLog() {
         return dir.resolve("serial.log");
     }
 
-    /** The socket by which one talks to the guest agent. */
     Path agentSocket() {
         return dir.resolve("agent");
     }
 
-    /** The socket by which one sees the guest's screen, if it has one. */
     Path vncSocket() {
         return dir.resolve("screen");
     }
 
-    /** The socket by which one talks with the guest's serial console. */
     Path consoleSocket() {
         return dir.resolve("console");
     }
 
-    /** The socket on which swtpm waits for QEMU. */
+    /** Returns the socket on which swtpm waits for QEMU. */
     public Path tpmSocket() {
         return qemuSocketDir().resolve("tpm.sock");
     }
 
-    /** The socket on which QEMU exports the disk for the TPM's state. */
+    /** Returns the NBD socket through which Belay accesses the disk that stores the TPM state. */
     Path tpmExportSocket() {
         return qemuSocketDir().resolve("tpm.nbd");
     }
 
-    /** The working directory of swtpm. */
+    /** Returns the working directory of swtpm. */
     Path tpmDirectory() {
         return dir.resolve("tpm/state");
     }
@@ -193,17 +206,16 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return tpmDirectory().resolve("tpm2-00.permall");
     }
 
-    /** The medium that tells a guest of its first start, if its specification does. */
     public Path cloudInitIso() {
         return dir.resolve("seed.iso");
     }
 
-    /** Where QEMU puts a picture of the guest's screen for a moment. */
+    /** Returns the temporary file to which QEMU writes a screenshot. */
     Path screenshot(long number) {
         return dir.resolve("picture" + number + ".png");
     }
 
-    /** The program's last words, for an error message. */
+    /** Returns the last lines of the process's log, for an error message. */
     public String logTail(Role role) {
         try {
             var lines = Files.readAllLines(log(role), StandardCharsets.ISO_8859_1);
@@ -218,7 +230,10 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("../../..").normalize();
     }
 
-    /** Deletes the VM's folder, too, when that is then empty. What its guest said last is kept. */
+    /**
+     * Deletes the directory, and the VM's directory if that becomes empty. The last serial console
+     * output is saved first.
+     */
     public void delete() throws IOException {
         try {
             ConsoleLogs.save(this);
@@ -227,7 +242,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         }
         if (Files.isDirectory(dir)) {
             try (var files = Files.list(dir)) {
-                // The manifest last: as long as anything is left, so is the word of what it was.
+                // Delete the manifest last so that it describes anything left over after a crash.
                 for (var file : files.filter(f -> !f.equals(manifest())).toList()) {
                     Directories.delete(file);
                 }

@@ -12,15 +12,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps short what guests write to their serial consoles, and what the programs that run them
- * print. It lies in the run folder, in memory mostly, which all of the server shares, and may go on
- * for years.
+ * Rotates the serial console logs of guests and the logs of their host processes. A VM may run for
+ * years, so its logs would otherwise fill the runtime file system, which is usually RAM-backed and
+ * shared by the whole server.
  */
 public final class ReplicaLogRotator implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ReplicaLogRotator.class);
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
 
-    /** In bytes, of each of a log's two files: the one that is written, and what was before it. */
+    /** Applies to both the current and the rotated file. */
     static final long MAX_FILE_BYTES = 1024 * 1024;
 
     private final Path runDir;
@@ -47,7 +47,9 @@ public final class ReplicaLogRotator implements AutoCloseable {
     }
 
     /**
-     * Whoever writes appends, and goes on at the beginning. What is written just then may be lost.
+     * If a log is too large, copies its tail to the rotated file and empties the log. The logging
+     * process uses append mode, so its next write goes to the start of the emptied file. Output
+     * written during the rotation may be lost.
      */
     static void rotate(Path logFile) throws IOException {
         if (!Files.exists(logFile) || Files.size(logFile) <= MAX_FILE_BYTES) {

@@ -16,7 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A replica's QMP connections to QEMU and the storage daemon: opens them and handles their loss.
+ * Opens a {@link Replica}'s QMP connections to QEMU and the storage daemon, and handles lost
+ * connections.
  */
 public final class ReplicaQmp {
     private static final Logger log = LoggerFactory.getLogger(Replica.class);
@@ -29,7 +30,6 @@ public final class ReplicaQmp {
     private final GuestEventHandler guestEvents;
     private final GuestClock clock;
 
-    /** This process has let go of it: it lives on, and this object hears no more of it. */
     private volatile boolean detached;
 
     private volatile @Nullable QmpClient qmp;
@@ -46,7 +46,7 @@ public final class ReplicaQmp {
         return qmp;
     }
 
-    /** Fails when its storage daemon does not answer. */
+    /** Returns the connection to the storage daemon, or throws if it is not open. */
     QmpClient storageQmp() {
         var client = storageQmp;
         if (client == null || !client.isOpen()) {
@@ -56,7 +56,7 @@ public final class ReplicaQmp {
         return client;
     }
 
-    /** Connects to QEMU and notices its end from here on. */
+    /** Connects to QEMU and starts watching for its exit. */
     public QmpClient connectQemu(Duration timeout) {
         replica.watchMainProcess();
         var client =
@@ -72,7 +72,7 @@ public final class ReplicaQmp {
         return client;
     }
 
-    /** Connects to the storage daemon; when it is lost, all disks are. */
+    /** Connects to the storage daemon. Losing this connection counts as a failure of all disks. */
     public QmpClient connectStorage(Duration timeout) {
         var client =
                 Await.result(
@@ -97,7 +97,10 @@ public final class ReplicaQmp {
         }
     }
 
-    /** The file of a disk as this server has it open. Blocks. */
+    /**
+     * Returns the path of the disk's file, as reported by the process that has it open. This method
+     * blocks.
+     */
     Optional<Path> diskFile(int diskIndex) {
         var client =
                 DiskNodes.isHandedOverToQemu(replica.manifest().spec().disks().get(diskIndex))
@@ -125,7 +128,10 @@ public final class ReplicaQmp {
                 .isPresent();
     }
 
-    /** Tries to connect until QEMU answers or is gone. Its leash holds it meanwhile. */
+    /**
+     * Retries until the replica's main process responds or exits. Waiting is safe, because its
+     * {@link Watchdog} does not depend on QMP.
+     */
     void reconnect() {
         while (!detached && !exitMonitor.isExitDetected() && replica.isMainProcessAlive()) {
             var client = replica.isMirror() ? storageQmp : qmp;
@@ -134,7 +140,7 @@ public final class ReplicaQmp {
             }
             log.warn("{} is running but not responding on QMP; reconnecting", replica.runRight());
             try {
-                // One that stood when this process of the node came up was never connected to.
+                // There is no connection yet if the storage daemon was paused when Belay restarted.
                 if (storageQmp == null) {
                     reconnectStorage(RECONNECT_TIMEOUT);
                 }
@@ -153,7 +159,7 @@ public final class ReplicaQmp {
         }
     }
 
-    /** Takes over a replica that a new process of the node has found alive. */
+    /** Connects to a replica that kept running while Belay restarted. */
     public void reattach(Duration timeout) {
         try {
             reconnectStorage(timeout);
@@ -179,7 +185,8 @@ public final class ReplicaQmp {
     }
 
     /**
-     * Lets go of the replica as it is: it lives on, and a later process of the node may adopt it.
+     * Disconnects and stops monitoring. The replica keeps running, so Belay can {@link #reattach}
+     * after a restart.
      */
     public void detach() {
         detached = true;
@@ -206,7 +213,9 @@ public final class ReplicaQmp {
         }
     }
 
-    /** Notices the end of the storage daemon: an idle guest would not miss its disks for long. */
+    /**
+     * Detects the exit of the storage daemon, which an idle guest might not notice for a long time.
+     */
     private final class StorageListener implements QmpListener {
         @Override
         public void onEvent(String name, JsonNode data) {
@@ -222,7 +231,7 @@ public final class ReplicaQmp {
 
         private void onStorageLost(String reason) {
             replica.pauseUnpairedGuest();
-            // When all end together, the end of QEMU is the news.
+            // If all processes exit together, only QEMU's exit is reported.
             if (!Await.sleepMillis(QEMU_EXIT_GRACE_MILLIS)
                     || detached
                     || !replica.isMainProcessAlive()

@@ -10,15 +10,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * How long a replica may run: the leashes of its programs, which stop it when its lease is over.
+ * Controls the watchdogs of a {@link Replica}'s processes. The server may run VMs only while it
+ * holds a short lease, which the cluster grants again and again. If the lease expires, each
+ * watchdog pauses or kills its process.
  */
 public final class ReplicaWatchdogs {
     private static final Logger log = LoggerFactory.getLogger(ReplicaWatchdogs.class);
 
-    /** A leash that works wakes its program sooner than this, even on a busy server. */
+    /** A working watchdog resumes its process sooner than this, even on a busy server. */
     private static final long RESUME_TIMEOUT_NANOS = 5_000_000_000L;
 
-    /** While there is a quorum, two grants are much closer together than this. */
+    /** A longer gap between lease grants means that the server lost contact with the cluster. */
     private static final long MAX_GRANT_GAP_NANOS = 2_000_000_000L;
 
     private final Replica replica;
@@ -26,13 +28,15 @@ public final class ReplicaWatchdogs {
     private final Watchdog storage;
     private final Watchdog tpm;
 
-    /** The program whose leash is being started and is not in the manifest yet. */
     private volatile Optional<Role> startingRole = Optional.empty();
 
-    /** Since when the replica should go on and does not, on System.nanoTime; 0: it does. */
+    /**
+     * The System.nanoTime of the first attempt to resume the paused replica, or 0 if no attempt is
+     * pending.
+     */
     private volatile long resumeRequestedAt;
 
-    /** When the quorum was heard last, on System.nanoTime; 0: never. */
+    /** The System.nanoTime of the last lease grant, or 0 if there was none. */
     private volatile long lastGrantAt;
 
     ReplicaWatchdogs(Replica replica) {
@@ -59,33 +63,42 @@ public final class ReplicaWatchdogs {
                 .toList();
     }
 
-    /** The leash of this program hears of grants, too, from before it is there. */
+    /**
+     * Sets the process that is being started, so that its watchdog receives lease grants before it
+     * appears in the manifest.
+     */
     public void setStartingRole(Optional<Role> role) {
         startingRole = role;
     }
 
-    /** Returns at once. */
+    /** Extends the deadline of all watchdogs without blocking. */
     public void extend(long deadline) {
         activeWatchdogs().forEach(watchdog -> watchdog.extend(deadline));
     }
 
-    /** Returns when each leash has said whether it holds its program until then. Blocks. */
+    /**
+     * Extends the deadline and blocks until all watchdogs reply. Returns true if all of them
+     * accepted it.
+     */
     public boolean extendAndWait(long deadline) {
         return activeWatchdogs().stream()
                 .map(watchdog -> watchdog.extendAndWait(deadline))
                 .reduce(true, Boolean::logicalAnd);
     }
 
-    /** Whether the leashes have stopped the replica, as far as is known here. Quick; any thread. */
+    /**
+     * Returns true if any watchdog is presumed to have paused its process. This method is
+     * thread-safe and does not block.
+     */
     public boolean isPaused() {
         long now = BootClock.nanos();
         return activeWatchdogs().stream().anyMatch(watchdog -> watchdog.isPaused(now));
     }
 
     /**
-     * When its lease is over the replica is stopped from here on, and not killed: what it has may
-     * go on when the lease is back. A shared disk stays locked by whoever has it open, so its VM is
-     * killed as ever. Blocks.
+     * Makes the watchdogs pause the replica at lease expiry instead of killing it, so that it can
+     * resume with the next lease. A VM with a shared disk is still killed, because a paused process
+     * would keep the disk locked. This method blocks.
      */
     public void enablePausing() {
         boolean holdsDiskLock = !DiskFiles.writableSharedIndexes(replica.manifest().spec()).isEmpty();
@@ -96,28 +109,29 @@ public final class ReplicaWatchdogs {
         }
     }
 
-    /** Stops the replica until the next grant, unless it would be killed for that. */
+    /** Pauses the replica until the next lease grant, if pausing is enabled. */
     public void pause() {
         activeWatchdogs().forEach(Watchdog::pause);
     }
 
     /**
-     * Has QEMU's small messages leave at once. It is for a QEMU whose connections are all there.
-     * Returns at once.
+     * Sets TCP_NODELAY on QEMU's connections without blocking. Call this once all of them are
+     * established.
      */
     public void enableTcpNoDelay() {
         qemu.enableTcpNoDelay();
     }
 
     /**
-     * The quorum lets the replica run on until the deadline. Returns at once.
-     *
-     * @param beforeResume called when it was paused and is about to be woken
+     * Lets the replica run until the new lease's deadline, resuming it if necessary. The lease must
+     * come from the cluster's quorum. This method does not block.
+     * @param beforeResume called just before a paused replica is resumed
      */
     public void onLeaseGranted(long deadline, Runnable beforeResume) {
         long now = System.nanoTime();
         if (lastGrantAt != 0 && now - lastGrantAt > MAX_GRANT_GAP_NANOS) {
-            // What was to go on the last time may have, and stands anew.
+            // The replica may have resumed and been paused again during the gap, so restart the
+            // timeout.
             resumeRequestedAt = 0;
         }
         lastGrantAt = now;
@@ -131,15 +145,19 @@ public final class ReplicaWatchdogs {
     }
 
     /**
-     * Whether the quorum was heard since, on System.nanoTime: otherwise it may be this server that
-     * nobody hears, whoever is silent.
+     * Returns true if a lease was granted after the given System.nanoTime. Without such a grant,
+     * this server may itself be cut off from the network, so it must not conclude that another
+     * server has failed.
      */
     public boolean wasLeaseGrantedSince(long sinceNanos) {
         long grantAt = lastGrantAt;
         return grantAt != 0 && grantAt - sinceNanos > 0;
     }
 
-    /** A replica that does not go on would stand for ever: it is killed, and starts again. */
+    /**
+     * Resumes the replica. If it stays paused for too long, it is killed so that the VM is
+     * restarted.
+     */
     private void wake(long deadline) {
         long requestedAt = resumeRequestedAt;
         if (requestedAt == 0) {
@@ -159,7 +177,7 @@ public final class ReplicaWatchdogs {
         }
     }
 
-    /** Returns when the leash of what the replica lives by has ended. Blocks. */
+    /** Blocks until the watchdog of the replica's main process has exited. */
     void awaitMainExit() {
         (replica.isMirror() ? storage : qemu).awaitExit();
     }

@@ -25,7 +25,9 @@ import java.util.function.BiConsumer;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Gives a storage daemon its disks, by QMP. Blocks. */
+/**
+ * Opens and exports a VM's disks in a {@code qemu-storage-daemon}, through QMP. All methods block.
+ */
 public final class StorageDaemon {
     static final String IOTHREAD = "io0";
 
@@ -41,13 +43,9 @@ public final class StorageDaemon {
         this.qmp = qmp;
     }
 
-    /**
-     * Opens and exports disks; answers the port.
-     *
-     * @param diskIndexes by their numbers in the spec
-     */
+    /** Opens the disks, exports them over NBD, and returns the port. */
     public int serve(RunRight runRight, VmSpec spec, DiskFiles files, List<Integer> diskIndexes) {
-        // All is sent before the first answer is waited for; the daemon does it in this order.
+        // Send all commands before waiting for the first reply. The daemon executes them in order.
         var pendingOpens = new ArrayList<Runnable>();
         for (var diskIndex : diskIndexes) {
             pendingOpens.addAll(open(runRight, spec, diskIndex, files));
@@ -61,14 +59,17 @@ public final class StorageDaemon {
             var disk = spec.disks().get(diskIndex);
             var path = files.file(spec.name(), disk, runRight.epoch());
             var reply = send("block-export-add", exportArguments(runRight, spec, diskIndex).put("iothread", IOTHREAD));
-            // Who only reads the file keeps it from being written, not from being opened.
+            // The export can also fail with a lock conflict: if another process is reading the
+            // file, opening it succeeds but write access is denied.
             pendingExports.add(() -> awaitAdded(disk, path, reply));
         }
         pendingExports.forEach(Runnable::run);
         return port;
     }
 
-    /** Likewise, when whoever uses them lets them go. */
+    /**
+     * Works like {@link #serve}, but waits for other processes to release their locks on the disks.
+     */
     public int listenAndServeWhenUnlocked(
             RunRight runRight,
             VmSpec spec,
@@ -83,9 +84,9 @@ public final class StorageDaemon {
     }
 
     /**
-     * Likewise, but its port is known already. May be repeated after any failure in between.
-     *
-     * @param abortCheck called before each try; ends the waiting when it fails
+     * Opens and exports the disks as soon as their locks are released. The NBD server must already
+     * be listening. This method can be retried after a partial failure.
+     * @param abortCheck runs before each retry, and throws to abort the wait
      */
     public void serveWhenUnlocked(
             RunRight runRight,
@@ -119,21 +120,22 @@ public final class StorageDaemon {
             var export = QemuCommand.exportName(spec, diskIndex, runRight.epoch());
             if (!existingExports.contains(export)) {
                 var arguments = exportArguments(runRight, spec, diskIndex);
-                // A daemon that 0.2.0 started has none.
+                // A daemon started by version 0.2.0 has no I/O thread.
                 if (Await.result(send("qom-list", QmpClient.arguments().put("path", "/objects")))
                         .findValuesAsText("name")
                         .contains(IOTHREAD)) {
                     arguments.put("iothread", IOTHREAD);
                 }
-                // A migration source on the fast path lets others open the file, but not write.
+                // The export may have to wait too. During a migration, the source QEMU's lock can
+                // allow opening the file but deny write access.
                 executeWhenUnlocked.accept("block-export-add", arguments);
             }
         }
     }
 
     /**
-     * Another server's handing over takes milliseconds, and a file server's forgetting of a dead
-     * one a minute: each pause is a small part of what was waited before.
+     * Sleeps longer as the wait goes on. Another server releases its lock within milliseconds
+     * during a migration, but a file server may keep a failed server's lock for a minute.
      */
     private static void backOff(Duration elapsed) {
         Await.sleepMillis(Math.clamp(elapsed.toMillis() / 20, Await.POLL_MILLIS, MAX_BACKOFF_MILLIS));
@@ -146,7 +148,7 @@ public final class StorageDaemon {
                 .collect(Collectors.toSet());
     }
 
-    /** False: somebody else uses it still. */
+    /** Returns false if another process still has the disk locked. */
     private boolean tryAwaitAdded(
             CompletionStage<JsonNode> reply, DiskSpec disk, Path path, boolean isLastAttempt) {
 
@@ -171,7 +173,9 @@ public final class StorageDaemon {
                 .put("writable", !spec.disks().get(diskIndex).readOnly());
     }
 
-    /** Each of the answers waits for its own. */
+    /**
+     * Sends the commands that open a disk. Each returned task waits for the reply to one command.
+     */
     private List<Runnable> open(RunRight runRight, VmSpec spec, int diskIndex, DiskFiles files) {
         var disk = spec.disks().get(diskIndex);
         var path = files.file(spec.name(), disk, runRight.epoch());
@@ -182,9 +186,9 @@ public final class StorageDaemon {
     }
 
     /**
-     * Exports a raw file a second time, without a lock, so that its usual export can be reopened.
-     *
-     * @param name of both the export and its node
+     * Adds a second export of a raw file, without locking the file. The guest can use this export
+     * while the regular export is being reopened.
+     * @param name the name of both the export and its block node
      */
     public void addUnlockedExport(String name, DiskSpec disk, Path path) {
         awaitAdded(disk, path, send("blockdev-add", DiskNodes.forFastPath(name, disk, 0, path)));
@@ -201,7 +205,7 @@ public final class StorageDaemon {
                                 .put("writable", true)));
     }
 
-    /** Replaces a disk's NBD export with a FUSE mount on this file. */
+    /** Replaces a disk's NBD export with a FUSE export that is mounted at {@code file}. */
     void exportAsFile(RunRight runRight, VmSpec spec, int diskIndex, Path file) {
         removeExport(QemuCommand.exportName(spec, diskIndex, runRight.epoch()), List.of());
         var export = exportArguments(runRight, spec, diskIndex).put("type", "fuse").put("mountpoint", file.toString());
@@ -209,7 +213,10 @@ public final class StorageDaemon {
         awaitAdded(spec.disks().get(diskIndex), file, send("block-export-add", export));
     }
 
-    /** Closes the disks among these that QEMU opens itself. May be repeated. */
+    /**
+     * Closes each given disk that QEMU will open directly, which releases its lock. This method is
+     * idempotent.
+     */
     public void handOverToQemu(RunRight runRight, VmSpec spec, List<Integer> diskIndexes) {
         for (var diskIndex : diskIndexes) {
             if (DiskNodes.isHandedOverToQemu(spec.disks().get(diskIndex))) {
@@ -220,7 +227,7 @@ public final class StorageDaemon {
         }
     }
 
-    /** Removes an export, and then these nodes, as far as they exist. */
+    /** Removes an export and then the given block nodes, skipping any that do not exist. */
     public void removeExport(String export, List<String> nodes) {
         if (queryNames("query-block-exports", "id").contains(export)) {
             Await.result(
@@ -250,7 +257,7 @@ public final class StorageDaemon {
         }
     }
 
-    /** As QEMU says it: 'Failed to get "write" lock', say. */
+    /** Matches QEMU errors such as {@code Failed to get "write" lock}. */
     private static boolean isLockConflict(QmpException e) {
         return LOCK_ERROR.matcher(e.description()).find();
     }
@@ -272,7 +279,10 @@ public final class StorageDaemon {
                         true);
     }
 
-    /** A free port is free only until somebody takes it; hence the attempts. */
+    /**
+     * Waits for the NBD server to start and returns its port. If another process has taken the
+     * chosen port in the meantime, a new port is tried.
+     */
     private int awaitListening(int firstPort, CompletionStage<JsonNode> firstReply) {
         var port = firstPort;
         var reply = firstReply;

@@ -8,8 +8,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Remembers a killed QEMU that still waits for a hung disk. Its last writes may land at any time,
- * and it holds no lock, so the VM's files here must not be reused until it is gone (safety.md 19).
+ * Tracks a QEMU process that was killed but cannot exit, because it is blocked on a hung disk. Its
+ * pending writes may complete at any time, and no file lock guards against them. The VM's local
+ * files must therefore not be reused until the process has exited (safety.md 19).
  */
 public final class StuckQemu {
     private StuckQemu() {}

@@ -15,15 +15,16 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Optional;
 
-/** Prepares the swtpm process of one instance. */
+/** Prepares the command line, working directory and state of swtpm, which emulates a VM's TPM. */
 public record TpmEmulator(QemuSettings settings, Replica replica) {
     public List<String> command() {
         return command(settings, replica.manifest().spec(), replica.files().tpmSocket());
     }
 
     /**
-     * The bundled swtpm cannot load a state that has a profile, so the server's own runs those. It
-     * runs no others, because it would upgrade their format for good.
+     * Returns the command line. Belay's bundled swtpm is preferred, because the swtpm installed on
+     * the server would irreversibly upgrade the state's format. The exception is a libvirt VM with
+     * a TPM profile, whose state the bundled swtpm cannot load.
      */
     public static List<String> command(QemuSettings settings, VmSpec spec, Path socket) {
         boolean hasProfile =
@@ -38,13 +39,17 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
                 "type=unixio,path=" + socket);
     }
 
-    /** Leaves an empty working directory, which suits a guest that arrives with its TPM's state. */
+    /**
+     * Creates an empty working directory. A migration target needs nothing more, because the TPM
+     * state is part of the migration stream.
+     */
     public void prepare(boolean confined) throws IOException {
         var files = replica.files();
         Files.deleteIfExists(files.tpmSocket());
         var parentDir = files.tpmDirectory().resolve("..").normalize();
         Directories.delete(parentDir);
-        // swtpm's user is not known yet. The outer directory keeps everybody else out.
+        // The working directory is world-writable because swtpm's user ID is not assigned yet. The
+        // parent directory keeps other users out.
         Files.createDirectory(parentDir);
         setMode(parentDir, "rwx------");
         Files.createDirectory(files.tpmDirectory());
@@ -54,7 +59,10 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
         grants.set("own", List.of(AccessGrant.socket(files.tpmSocket())));
     }
 
-    /** Gives swtpm the state on this server's copy of the disk, for a cold start. */
+    /**
+     * Restores swtpm's state before the VM boots. The state is read from the disk to which {@link
+     * TpmSaver} saves it.
+     */
     public void restore() throws IOException {
         var savedState = readSavedState();
         if (savedState.isPresent()) {
@@ -70,7 +78,8 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
         try (var in = Files.newInputStream(file)) {
             return TpmSlots.load(in.readNBytes(2 * TpmSlots.SLOT_BYTES));
         } catch (IOException e) {
-            // A new TPM would lock BitLocker, and its first save would destroy what is left.
+            // Do not fall back to an empty TPM. BitLocker could not unlock the guest's disk, and
+            // the first save would overwrite any recoverable state.
             throw new HypervisorException(
                     "Cannot read the TPM state in %s: %s. Restore the VM from a backup. To start with an empty TPM instead, run: truncate -s 0 %1$s"
                             .formatted(file, e.getMessage()),

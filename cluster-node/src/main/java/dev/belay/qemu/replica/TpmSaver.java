@@ -17,8 +17,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Copies swtpm's state file to the disk {@code tpm-state} whenever it changes. The write goes
- * through QEMU, so that it reaches the same copies as the guest's writes do.
+ * Saves the state of a VM's TPM emulator (swtpm) whenever the state changes. The state is stored on
+ * a small internal disk of the VM. It is written through QEMU, so it is replicated like the guest's
+ * own writes.
+ *
+ * <p>Only the active instance of the VM saves. A secondary (the standby instance on another server)
+ * starts saving when it takes over.
  */
 public final class TpmSaver {
     private static final Logger log = LoggerFactory.getLogger(TpmSaver.class);
@@ -27,13 +31,13 @@ public final class TpmSaver {
     private static final long RETRY_MILLIS = 500;
     private static final int POLLS_PER_LIVENESS_CHECK = 25;
 
-    /** Fewer failures are normal while a lost mirror is being detached. */
+    /** A few failures are normal while QEMU disconnects from a failed remote disk copy. */
     private static final int FAILURE_REPORT_THRESHOLD = 10;
 
     private final Replica replica;
     private final AtomicBoolean started = new AtomicBoolean();
 
-    /** What the disk has, as far as this process knows. Guarded by this. */
+    /** The state on the disk, or empty if that is unknown. Guarded by this. */
     private byte[] savedState = new byte[0];
 
     private String seenVersion = "";
@@ -50,7 +54,7 @@ public final class TpmSaver {
         return replica.manifest().spec().tpmDiskIndex().isPresent();
     }
 
-    /** Watches the state until the instance ends. Returns immediately. */
+    /** Watches the state file in the background until the replica terminates. */
     void start() {
         if (hasTpm() && started.compareAndSet(false, true)) {
             Thread.ofVirtual().name("tpm-" + replica.runRight().vm()).start(this::watch);
@@ -61,17 +65,23 @@ public final class TpmSaver {
         return problem;
     }
 
-    /** Call when a secondary's guest runs alone. Its pair may take much longer to end. */
+    /**
+     * Enables saving as soon as a secondary has taken over. The replica's recorded role may change
+     * only much later.
+     */
     public void onTakeover() {
         hasTakenOver = true;
     }
 
-    /** A secondary or a migration target must not save: its TPM may be a blank one. */
+    /** A secondary or a migration target must not save, because its TPM may be blank. */
     boolean isSavingAllowed() {
         return replica.hasConfirmedActiveGuest() || (hasTakenOver && replica.isRunning());
     }
 
-    /** Runs a step during which nothing may write to a disk. */
+    /**
+     * Runs the step and delays any save until it completes. Use this when the VM's disks must not
+     * be written.
+     */
     public synchronized void runWithoutSaving(Runnable step) {
         step.run();
     }
@@ -90,7 +100,10 @@ public final class TpmSaver {
         }
     }
 
-    /** QEMU stops swtpm just before it exits itself, so one check alone proves nothing. */
+    /**
+     * Kills the replica if swtpm is dead in two consecutive checks. One check is not enough,
+     * because QEMU stops swtpm just before its own exit.
+     */
     private void checkEmulator() {
         boolean isDead =
                 !replica.isMirror()
@@ -128,13 +141,16 @@ public final class TpmSaver {
         }
     }
 
-    /** Saves the state even if it is unchanged, so that a new copy of the disk has it. Blocks. */
+    /**
+     * Saves the state even if it is unchanged, to make sure that it reaches a newly added disk
+     * copy. This method blocks.
+     */
     public synchronized void forceSave() throws IOException {
         savedState = new byte[0];
         save();
     }
 
-    /** Saves the state if it has changed. Blocks. */
+    /** Saves the state if it has changed. This method blocks. */
     synchronized void save() throws IOException {
         if (!hasTpm()) {
             return;
@@ -155,7 +171,10 @@ public final class TpmSaver {
         }
     }
 
-    /** The export is created on first use, because a secondary's NBD server has another purpose. */
+    /**
+     * Connects to the TPM disk, exporting it on first use. It cannot be exported at startup,
+     * because QEMU has only one NBD server and a secondary needs that server for replication.
+     */
     private NbdClient openDisk() throws IOException {
         var socket = replica.files().tpmExportSocket();
         try {

@@ -30,29 +30,37 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Client for one leash: the small watchdog process that is the parent of QEMU or a storage daemon
- * and pauses or kills it at its deadline, even if this JVM hangs or dies (safety.md 9).
+ * Client for one watchdog process ({@code belay-leash}), which runs QEMU or a helper program as its
+ * child.
+ *
+ * <p>A server may run VMs only while it holds a lease from the cluster, and each lease renewal
+ * extends the watchdog's deadline. If the deadline is not extended, the watchdog pauses or kills
+ * its child, even if this JVM has hung or died (safety.md 9).
  */
 public final class Watchdog {
     private static final Logger log = LoggerFactory.getLogger(Watchdog.class);
     private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(2);
 
     /**
-     * A leash pauses its child three kill budgets before the deadline. This value assumes the
-     * default budget; with any other, {@link #isPaused} is slightly early or late.
+     * How long before the deadline a watchdog pauses its child: 3 x the default {@link
+     * QemuSettings#killBudget}. If another budget is configured, {@link #isPaused} becomes true
+     * slightly early or late.
      */
     private static final long PAUSE_LEAD_NANOS = 750_000_000L;
 
-    /** Part of the error a leash prints if its deadline passed before it could start the child. */
+    /**
+     * Part of the error that a watchdog prints if its deadline passed before it could start the
+     * child.
+     */
     private static final String DEADLINE_PASSED_ERROR = "the deadline is over";
 
     private static final String OK_REPLY = "ok";
     private static final String PAUSED_REPLY = "refused: paused";
 
     /**
-     * Uses platform threads: virtual threads share a few carriers with VM starts, which pin one
-     * while spawning a process, and a lease grant must not wait for that. The pool normally has one
-     * thread and grows with each hung leash.
+     * Uses platform threads so that deadline extensions are never delayed. Virtual threads could be
+     * starved, because starting a VM pins a carrier thread while it spawns a process. The pool
+     * normally has one thread, plus one for each hung watchdog.
      */
     private static final ExecutorService SEND_EXECUTOR =
             Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("leash-", 0).factory());
@@ -62,10 +70,10 @@ public final class Watchdog {
     private final AtomicLong sentDeadline = new AtomicLong();
     private final AtomicBoolean sending = new AtomicBoolean();
 
-    /** True from the leash reporting a pause until it reports that the child has resumed. */
+    /** True from when the watchdog reports a pause until it reports that the child has resumed. */
     private volatile boolean paused;
 
-    /** A deadline granted by the quorum but not yet sent to the paused leash, or 0 for none. */
+    /** The deadline of a {@link #wake} call that has not been sent yet, or 0 for none. */
     private final AtomicLong pendingWakeDeadline = new AtomicLong();
 
     Watchdog(Path socket) {
@@ -73,9 +81,8 @@ public final class Watchdog {
     }
 
     /**
-     * Returns whether the child is believed to be paused, because the leash reported it or the
-     * latest deadline has passed.
-     *
+     * Returns true if the watchdog has reported a pause, or if it is due to have paused the child
+     * by now.
      * @param now the current CLOCK_BOOTTIME
      */
     boolean isPaused(long now) {
@@ -84,9 +91,8 @@ public final class Watchdog {
     }
 
     /**
-     * Makes the leash pause the child at the deadline instead of killing it. Blocks.
-     *
-     * @return false if the leash will still kill the child
+     * Makes the watchdog pause the child at the deadline instead of killing it. This method blocks.
+     * @return false if the watchdog will still kill the child
      */
     boolean enablePausing() {
         try {
@@ -97,7 +103,10 @@ public final class Watchdog {
         }
     }
 
-    /** Pauses the child until {@link #wake}, provided it is pausable. Does not block. */
+    /**
+     * Asynchronously pauses the child until {@link #wake} is called. This requires {@link
+     * #enablePausing}.
+     */
     void pause() {
         SEND_EXECUTOR.execute(() -> {
             try {
@@ -109,8 +118,8 @@ public final class Watchdog {
     }
 
     /**
-     * Sets TCP_NODELAY on the child's connections, so that small messages do not wait for earlier
-     * ones to be acknowledged. Does not block.
+     * Asynchronously sets TCP_NODELAY on the child's connections, so that small messages are sent
+     * immediately.
      */
     void enableTcpNoDelay() {
         SEND_EXECUTOR.execute(() -> {
@@ -129,8 +138,9 @@ public final class Watchdog {
     }
 
     /**
-     * Resumes a paused child until the deadline, which must come from a lease granted by the
-     * quorum. Does not block. Call it on every grant while {@link #isPaused} is true.
+     * Asynchronously resumes a paused child and lets it run until the deadline. The deadline must
+     * come from a lease that the cluster's quorum granted. Call this on every lease renewal while
+     * {@link #isPaused} is true.
      */
     void wake(long deadline) {
         pendingWakeDeadline.accumulateAndGet(deadline, Math::max);
@@ -138,9 +148,9 @@ public final class Watchdog {
     }
 
     /**
-     * Starts the program under a leash that is armed from the outset. Usually blocks briefly. If a
-     * busy machine makes the launch outlast the lease, it is retried with the latest deadline.
-     *
+     * Starts the program under a watchdog, which enforces the deadline from the outset. This method
+     * blocks, usually briefly. If the deadline passes during the launch on a busy server, the
+     * launch is retried with the latest deadline.
      * @param leaseDeadline supplies the latest deadline, and throws if the lease has expired
      * @param environment additions to the program's environment, as NAME=VALUE
      */
@@ -155,7 +165,10 @@ public final class Watchdog {
         return launch(settings, files, role, leaseDeadline, environment, command.getFirst(), childArgs);
     }
 
-    /** Like {@link #start}, for a QEMU that libvirt has started. */
+    /**
+     * Works like {@link #start}, but attaches the watchdog to a QEMU that libvirt has already
+     * started.
+     */
     public static WatchedProcess attach(
             QemuSettings settings, ReplicaFiles files, LongSupplier leaseDeadline, ProcessId qemu) {
         return launch(
@@ -168,7 +181,10 @@ public final class Watchdog {
                 List.of("--hold", qemu.pid() + ":" + qemu.startTicks()));
     }
 
-    /** Makes the leash stop this Xen domain whenever its child ends. Blocks. */
+    /**
+     * Makes the watchdog stop the given Xen domain when the child process exits. This method
+     * blocks.
+     */
     void guardXenDomain(int id) throws IOException {
         var reply = sendCommand("domain " + id);
         if (!reply.equals(OK_REPLY)) {
@@ -234,15 +250,19 @@ public final class Watchdog {
                                         true));
         return new WatchedProcess(
                 new ProcessId(status.childPid(), status.childStartTicks()),
-                // The leash may already have exited if its child failed immediately.
+                // The watchdog may already have exited if its child failed immediately.
                 ProcessId.of(status.watchdogPid()).orElse(new ProcessId(status.watchdogPid(), 0)));
     }
 
-    /** The watchdog is statically linked, and only passes these variables on. */
+    /**
+     * Returns an {@code env} command prefix. Its variables affect only the child, because the
+     * watchdog is statically linked.
+     */
     private static List<String> envCommand(QemuSettings settings, Role role) {
         var command = new ArrayList<>(List.of("env"));
         if (role == Role.STORAGE) {
-            // Otherwise each large request maps and faults in a new buffer.
+            // Let malloc reuse large buffers. By default it would map new memory for each large I/O
+            // request.
             command.add(
                     "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=33554432:glibc.malloc.trim_threshold=67108864");
         }
@@ -265,8 +285,8 @@ public final class Watchdog {
     }
 
     /**
-     * Extends the deadline; never shortens it. Does not block. A hung leash delays no other, and
-     * receives the latest deadline once it responds again.
+     * Extends the deadline without blocking, and never shortens it. A hung watchdog does not delay
+     * other watchdogs, and receives the latest deadline once it responds again.
      */
     void extend(long deadline) {
         desiredDeadline.accumulateAndGet(deadline, Math::max);
@@ -276,9 +296,8 @@ public final class Watchdog {
     }
 
     /**
-     * Like {@link #extend}, but blocks until the leash replies.
-     *
-     * @return whether the leash will keep its child running until the deadline
+     * Extends the deadline and blocks until the watchdog replies.
+     * @return whether the watchdog will keep its child running until the deadline
      */
     boolean extendAndWait(long deadline) {
         try {
@@ -304,13 +323,13 @@ public final class Watchdog {
             }
             succeeded = true;
         } catch (IOException e) {
-            // The leash exited with its child or is hung. The next grant retries.
+            // The watchdog has exited or is hung. The command is retried at the next lease renewal.
             log.debug("Watchdog at {} is not responding: {}", socket, e.toString());
         } finally {
             sending.set(false);
         }
         if (succeeded && hasUnsentDeadline()) {
-            // A grant arrived between the last check and clearing the flag.
+            // A new deadline arrived after the loop ended but before the flag was cleared.
             extend(desiredDeadline.get());
         }
     }
@@ -338,7 +357,9 @@ public final class Watchdog {
         }
     }
 
-    /** Blocks until the leash exits, which it does with its child, or cannot be reached. */
+    /**
+     * Blocks until the watchdog exits or cannot be reached. A watchdog exits when its child does.
+     */
     void awaitExit() {
         try (var channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
             channel.connect(UnixDomainSocketAddress.of(socket));

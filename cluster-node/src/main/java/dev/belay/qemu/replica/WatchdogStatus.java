@@ -8,10 +8,11 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A leash's last word on its program, read from its status file.
- *
- * @param state {@code running}, {@code expired}, {@code gone}, {@code exited:N} or {@code
- *     signalled:N}
+ * The contents of the status file in which a {@link Watchdog} records the state of its child
+ * process.
+ * @param state {@code running}, {@code exited:N}, {@code signalled:N}, {@code expired} (killed
+ * because the server's lease expired) or {@code gone} (launched by libvirt and exited with an
+ * unknown status)
  */
 public record WatchdogStatus(long watchdogPid, long childPid, long childStartTicks, String state) {
 
@@ -43,7 +44,6 @@ public record WatchdogStatus(long watchdogPid, long childPid, long childStartTic
         return state.equals("expired");
     }
 
-    /** For people. */
     public String exitDescription() {
         if (isLeaseExpired()) {
             return "killed by its watchdog because the lease expired";

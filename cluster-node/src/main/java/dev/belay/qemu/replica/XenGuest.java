@@ -21,8 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The domain of a Xen guest (safety.md 32). It is no process, so its instance lives by the storage
- * daemon, whose watchdog also stops the domain. Blocks.
+ * Controls the domain of a Xen guest (safety.md 32). A domain is not a process, so the storage
+ * daemon serves as the {@link Replica}'s main process. The daemon's {@link Watchdog} stops the
+ * domain together with the daemon. All methods block.
  */
 public record XenGuest(Replica replica) {
     private static final Logger log = LoggerFactory.getLogger(XenGuest.class);
@@ -30,17 +31,20 @@ public record XenGuest(Replica replica) {
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(30);
     private static final long POLL_MILLIS = 1000;
 
-    /** Polling takes at most about a twentieth of a slow dom0's time. */
+    /** Limits polling to about 5% of the time on a slow dom0. */
     private static final int SLEEP_TO_POLL_RATIO = 20;
 
-    /** Creates the domain paused, on the storage daemon's disks and under its watchdog. */
+    /**
+     * Creates the domain in the paused state, and registers it with the storage daemon's watchdog.
+     */
     public void create(StorageDaemon storage) throws IOException {
         var spec = replica.manifest().spec();
         var directory = replica.libvirt().createStartDirectory();
         var devices = new ArrayList<Path>();
         for (int k = 0; k < spec.disks().size(); k++) {
             storage.exportAsFile(replica.runRight(), spec, k, directory.disk(k));
-            // Xen's own script would leak its loop device once the daemon is gone.
+            // Create the loop device here. If Xen's block script created it, the device would leak
+            // after the storage daemon exits.
             var losetup =
                     Tool.run(
                             COMMAND_TIMEOUT,
@@ -66,8 +70,8 @@ public record XenGuest(Replica replica) {
     }
 
     /**
-     * Asks the guest to shut down. {@code virsh shutdown} can block libvirt while it waits for an
-     * answer.
+     * Asks the guest to shut down through XenStore, because {@code virsh shutdown} can block
+     * libvirt while it waits for the guest.
      */
     void shutDown() {
         try {
@@ -82,7 +86,10 @@ public record XenGuest(Replica replica) {
         }
     }
 
-    /** Ends the instance when its domain ends. Returns then, or when this process lets go of it. */
+    /**
+     * Polls the domain, and kills the replica when the domain stops. Returns once the replica has
+     * exited or Belay has detached from it.
+     */
     void watch(Runnable onPoweredOff) {
         int id;
         try {

@@ -12,13 +12,14 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * What the list of network devices says about one bridge.
- *
- * @param links all of this server
- * @param configuredUplinks of bridges, as configured
- * @param clusterLink the device with this server's address on the cluster network; empty: not found
- * @param failoverAllowed guests may be led around
- * @param gatewayReachability whether they answer, by bridge, as far as that can be told
+ * Derives the state of this server's bridges and their uplinks from a snapshot of its network
+ * devices. An uplink connects a bridge to the client network. In an uplink failover, guests use
+ * another server's uplink through a tunnel.
+ * @param links all network devices of this server
+ * @param configuredUplinks the configured uplink name, by bridge
+ * @param clusterLink the device that has this server's cluster address, if found
+ * @param failoverAllowed whether uplink failover is enabled
+ * @param gatewayReachability whether the gateway responds, for each bridge where that is known
  */
 public record BridgeView(
         List<Link> links,
@@ -27,19 +28,21 @@ public record BridgeView(
         Optional<Link> clusterLink,
         boolean failoverAllowed,
         Map<String, Boolean> gatewayReachability) {
-    /** What leads into a guest or a container, and not out. */
+    /** These devices lead to a guest or container, so they are not detected as uplinks. */
     private static final Set<String> GUEST_DEVICE_KINDS = Set.of("tun", "veth");
 
-    /** What encrypts between the nodes goes over the cluster network, and has the same address. */
+    /**
+     * Belay's encrypted tunnel device also has the cluster address, but is not the physical link to
+     * the cluster network.
+     */
     private static final String ENCRYPTION_DEVICE = "belay0";
 
-    /** Names with other signs are not put into commands. */
+    /** Names with other characters are never used in commands. */
     private static final Pattern SAFE_NAME = Pattern.compile("[A-Za-z0-9_.:@+-]+");
 
     /**
-     * The device that leads to the cluster network.
-     *
-     * @param addressOwnerIndexes the indexes of those with this server's address on it
+     * Returns the device that connects to the cluster network.
+     * @param addressOwnerIndexes the indexes of the devices that have this server's cluster address
      */
     static Optional<Link> findClusterLink(List<Link> links, List<Integer> addressOwnerIndexes) {
         return links.stream()
@@ -85,7 +88,7 @@ public record BridgeView(
         return uplink(bridge.get(), inUse);
     }
 
-    /** Which one leads to the clients, if that is certain. */
+    /** Returns the bridge's uplink port, if it is unambiguous. */
     Optional<Link> uplinkPort(Link bridge) {
         var candidates = uplinkCandidates(bridge);
         return candidates.size() == 1 ? Optional.of(candidates.getFirst()) : Optional.empty();
@@ -113,7 +116,10 @@ public record BridgeView(
                 name, health, reason, inUse, Boolean.TRUE.equals(gatewayReachability.get(name)), failoverBlocker(bridge));
     }
 
-    /** Another server took the guests, so it hears the gateway that is silent here. */
+    /**
+     * Returns whether the bridge's guests use another server's uplink. If they do, the gateway is
+     * known to work, so a failed local probe means that the local uplink is at fault.
+     */
     private boolean isFailedOver(String bridge) {
         return !taps(names.failoverBridge(bridge)).isEmpty();
     }
@@ -125,7 +131,7 @@ public record BridgeView(
                 .formatted(bridge.name(), candidates.isEmpty() ? "" : ": " + candidates);
     }
 
-    /** Its ports that may lead to the clients. */
+    /** Returns the bridge's ports that could be its uplink. */
     public List<Link> uplinkCandidates(Link bridge) {
         var configuredUplink = configuredUplinks.get(bridge.name());
         var ports = ports(bridge).stream().filter(port -> !port.name().startsWith(names.prefix()));
@@ -134,7 +140,7 @@ public record BridgeView(
                 : ports.filter(port -> port.name().equals(configuredUplink)).toList();
     }
 
-    /** Why no guest is led around here. Those of a bridge that does it all by itself may be. */
+    /** Returns the reason why uplink failover is impossible for the bridge, if any. */
     private Optional<String> failoverBlocker(Link bridge) {
         var name = bridge.name();
         if (!failoverAllowed) {
@@ -159,10 +165,10 @@ public record BridgeView(
                 : Optional.empty();
     }
 
-    /** Whether what the device sends leaves by that bridge, or by one of its ports. */
+    /** Returns whether the device's traffic leaves through the bridge or one of its ports. */
     private boolean sendsThrough(Link device, Link bridge) {
         var current = Optional.of(device);
-        // Devices do not stand on each other without end; a list that is being changed might.
+        // Bound the walk, because a snapshot taken during a change might contain a cycle.
         for (int steps = 0; current.isPresent() && steps < links.size(); steps++) {
             var link = current.get();
             if (link.index() == bridge.index() || link.masterIndex() == bridge.index()) {

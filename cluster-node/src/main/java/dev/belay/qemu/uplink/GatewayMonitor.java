@@ -20,17 +20,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Detects an uplink that has a carrier but no connectivity, for example because its switch hangs.
- * It sends ARP requests for the gateway through the uplink itself.
+ * Detects an uplink (the NIC that connects a bridge to the client network) that has a carrier but
+ * no connectivity, for example because its switch hangs. The monitor sends ARP requests for the
+ * gateway through the uplink itself.
  */
 final class GatewayMonitor implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(GatewayMonitor.class);
     private static final Duration PROBE_INTERVAL = Duration.ofMillis(500);
 
-    /** Counts probes, not time, because a paused server sends none. */
+    /**
+     * The limit is a count instead of a timeout, so that a pause of this server is not mistaken for
+     * a failure.
+     */
     private static final int MAX_MISSED_PROBES = 4;
 
-    /** Of the kernel's table of routes, in hexadecimal and this machine's byte order. */
+    /** The kernel's routing table. Addresses are hexadecimal, in native byte order. */
     private static final Path ROUTES = Path.of("/proc/thread-self/net/route");
 
     private static final String UNSPECIFIED_ADDRESS = "00000000";
@@ -43,15 +47,20 @@ final class GatewayMonitor implements AutoCloseable {
     private final Supplier<BridgeView> viewSupplier;
     private final Runnable onChange;
 
-    /** How many questions in a row each bridge's gateway has not answered, once it has. */
+    /**
+     * Maps each bridge to its number of consecutive unanswered probes. An entry is added when the
+     * gateway first replies.
+     */
     private final Map<String, Integer> missedProbes = new HashMap<>();
 
     private volatile Map<String, Boolean> reachability = Map.of();
     private volatile boolean closed;
 
     /**
-     * @param configuredGateways by bridge, as configured; others are found by the default route
-     * @param onChange run when a gateway has fallen silent, or answers again
+     * Creates a monitor.
+     * @param configuredGateways the configured gateways by bridge; other bridges use their default
+     * route
+     * @param onChange runs when a gateway stops or starts responding
      */
     GatewayMonitor(Map<String, String> configuredGateways, Supplier<BridgeView> viewSupplier, Runnable onChange) {
         this.configuredGateways = configuredGateways;
@@ -64,8 +73,8 @@ final class GatewayMonitor implements AutoCloseable {
     }
 
     /**
-     * Whether the gateway answers, by bridge. One that has none, or whose gateway never answered,
-     * is not there: many do not answer to everybody.
+     * Maps each bridge to whether its gateway responds. Many gateways ignore these probes, so a
+     * bridge is included only after its gateway has replied at least once.
      */
     Map<String, Boolean> reachability() {
         return reachability;
@@ -78,8 +87,9 @@ final class GatewayMonitor implements AutoCloseable {
     }
 
     /**
-     * All probes share one interval, so that neither timeouts nor further bridges delay detection.
-     * TCP's backoff can double any delay for a client.
+     * Probes all gateways concurrently and waits once for all replies, so that detection time does
+     * not grow with the number of bridges or timeouts. Fast detection matters because TCP's
+     * exponential backoff can double the outage that clients see.
      */
     void probeAll(Prober prober, Runnable awaitReplies) {
         var view = viewSupplier.get();

@@ -34,19 +34,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Uplinks on Linux bridges. The guests of a bridge whose uplink is dead move, with their taps, into
- * a bridge of Belay's own, which has nothing but them and a tunnel (VXLAN) to the other server. So
- * no frame ever has two ways: what comes back, joins or is plugged in at the bridge of the
- * administrator makes no loop, nor does the death of a node's process or of a firewall's rules. And
- * nothing of the administrator's is changed.
+ * Implements uplink failover for Linux bridges. An uplink is the NIC that connects a bridge to the
+ * client network. When it fails, this server (the borrower) sends its guests' traffic through a
+ * VXLAN tunnel to another server (the lender).
  *
  * <pre>
- *   this server                                the other one
- *   tap, tap in bly…d == bly…t - - - - - - - - bly…l in br0 == eth0 -- switch -- clients
- *               br0 == eth0 (dead)
+ *   borrower                              lender
+ *   taps - failover bridge == tunnel == br0 - eth0 - switch - clients
+ *          br0 - eth0 (failed)
  * </pre>
  *
- * <p>The kernel is the record: the devices tell a later process of the node what there is.
+ * <p>The failover bridge contains only the guests' taps and the tunnel. A frame therefore never has
+ * two paths, so no loop can form, even if the uplink recovers, a port is added to the original
+ * bridge, a node process dies, or firewall rules are flushed. The administrator's configuration is
+ * not changed. All state is kept in the kernel: a restarted node finds the active failovers by
+ * inspecting the devices.
  */
 public final class KernelUplinks implements Uplinks, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(KernelUplinks.class);
@@ -58,11 +60,11 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     private static final Path BRIDGE_NETFILTER_SYSCTL = Path.of("/proc/sys/net/bridge/bridge-nf-call-iptables");
 
     /**
-     * @param uplinks which port leads to the clients, by bridge; others are found
-     * @param gateways of bridges; others are found
-     * @param address on the cluster network
-     * @param port UDP, of all tunnels
-     * @param failoverAllowed guests may be led around
+     * The configuration of uplink failover.
+     * @param uplinks the uplink port by bridge; detected for unlisted bridges
+     * @param gateways the gateway by bridge; detected for unlisted bridges
+     * @param address returns a server's address on the cluster network
+     * @param port the UDP port of all tunnels
      */
     public record Settings(
             TapNames names,
@@ -83,9 +85,10 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     private volatile Runnable listener = () -> {};
 
     /**
-     * @param announceGuests has all guests here tell the switches where they are
-     * @param threadFactory of this server's network namespace; platform threads, as the kernel may keep
-     *     them waiting
+     * Starts monitoring the uplinks.
+     * @param announceGuests makes all local guests announce their location to the switches
+     * @param threadFactory creates threads in this server's network namespace; they must be
+     * platform threads, because they may block in the kernel
      */
     public KernelUplinks(Settings settings, Runnable announceGuests, ThreadFactory threadFactory) {
         this.settings = settings;
@@ -108,7 +111,10 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         listener.run();
     }
 
-    /** Only threads of the namespace find the cluster's address. */
+    /**
+     * Builds a view. The calling thread must be in the server's network namespace, or the cluster
+     * device is not found.
+     */
     private BridgeView buildView(List<Link> links) {
         return new BridgeView(
                 links,
@@ -161,7 +167,10 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         void apply(BridgeView snapshot, LinkEditor editor) throws IOException;
     }
 
-    /** In turn, with what the kernel has by then: news of it may be on their way. */
+    /**
+     * Queues a task that runs with a fresh snapshot, because the cached view may lag behind the
+     * kernel.
+     */
     private <T> CompletionStage<T> submit(LinkTask<T> task) {
         return CompletableFuture.supplyAsync(
                 () -> {
@@ -188,7 +197,10 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
                 .thenAccept(_ -> {});
     }
 
-    /** Guests that have moved tell the switches, which else send them nothing for minutes. */
+    /**
+     * Queues a change and then announces the guests' new location. Otherwise, the switches would
+     * keep using the old path for minutes.
+     */
     private CompletionStage<Void> submitAndAnnounce(LinkChange change) {
         return submit(
                         (snapshot, editor) -> {
@@ -251,7 +263,10 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         });
     }
 
-    /** Makes what is missing of the guests' bridge and its tunnel, and returns its index. */
+    /**
+     * Creates the failover bridge and its tunnel if they are missing, and returns the bridge's
+     * index.
+     */
     private int ensureFailoverBridge(BridgeView snapshot, LinkEditor editor, UplinkFailover failover) throws IOException {
         var bridge = requireEligibleBridge(snapshot, failover.bridge());
         var failoverBridge = settings.names().failoverBridge(failover.bridge());
@@ -295,6 +310,9 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         });
     }
 
+    /**
+     * Lets another server's guests use the local uplink, by adding a tunnel to the local bridge.
+     */
     @Override
     public CompletionStage<Void> lend(UplinkFailover failover) {
         return submitChange((snapshot, editor) -> {
@@ -329,7 +347,10 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
                                 true));
     }
 
-    /** What says for whom it is comes last: without it the end is not whole. */
+    /**
+     * Creates the local end of a tunnel. The alias is set last, so that it marks the tunnel as
+     * complete.
+     */
     private void createTunnel(
             LinkEditor editor,
             Optional<Link> existingTunnel,
@@ -360,7 +381,6 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         return tunnel.alias().equals(alias(failover));
     }
 
-    /** Once is enough. */
     private void warnAboutFirewallOnce() {
         if (firewallChecked) {
             return;
@@ -376,7 +396,7 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         }
     }
 
-    /** Leaves all as it is: the next process of the node goes on with it. */
+    /** Stops monitoring, but leaves all devices in place for the next node process. */
     @Override
     public void close() {
         linkMonitor.close();

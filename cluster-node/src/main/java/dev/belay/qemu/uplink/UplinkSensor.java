@@ -6,7 +6,10 @@ import dev.belay.server.Uplinks;
 import java.time.Duration;
 import java.util.List;
 
-/** Tells whether each bridge's uplink is well. */
+/**
+ * Reports the health of each bridge's uplink, the NIC that connects the bridge to the client
+ * network.
+ */
 public record UplinkSensor(Uplinks uplinks) implements Sensor {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(200);
 

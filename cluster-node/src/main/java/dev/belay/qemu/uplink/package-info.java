@@ -1,4 +1,7 @@
-/** Monitors bridge uplinks and reroutes VM traffic through another server when one fails. */
+/**
+ * Monitors uplinks (the NICs that connect bridges to the client network), and reroutes VM traffic
+ * through another server when an uplink fails.
+ */
 @NullMarked
 package dev.belay.qemu.uplink;
 

@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
-/** An admin lets somebody in, who then works from a machine of their own. */
+/** Tests how an invited user logs in and uses the CLI from another machine. */
 @Timeout(300)
 class LoginTest {
     private static final Pattern INVITATION_CODE = Pattern.compile("belay login \\S+ ([a-z0-9-]+)");
@@ -55,7 +55,10 @@ class LoginTest {
         node.close();
     }
 
-    /** A connection has 5 s, and this machine may stand still for longer: then nothing was sent. */
+    /**
+     * Runs a command, and retries it if the connection times out on a busy machine. The retry is
+     * safe because no request was sent.
+     */
     private int runCli(String stdin, String... args) {
         int exitCode = runOnce(stdin, args);
         while (output.toString().contains("connection timed out")) {
@@ -109,7 +112,9 @@ class LoginTest {
         assertThat(output.toString()).contains("already been used");
     }
 
-    /** The console sends what a person pastes, as it is. */
+    /**
+     * A user may paste the whole invitation message into the web console, which sends it unchanged.
+     */
     @ParameterizedTest
     @ValueSource(
             strings = {

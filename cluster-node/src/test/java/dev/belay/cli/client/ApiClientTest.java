@@ -27,14 +27,14 @@ class ApiClientTest {
                 .timeout();
     }
 
-    /** JDK 26 would end the stream when it is over. */
+    /** JDK 26 would close the stream when the request timeout expires. */
     @Test
     void streamingRequestHasNoTimeout() {
         assertThat(requestTimeout(ApiClient.NO_TIMEOUT)).isEmpty();
         assertThat(requestTimeout(Duration.ofSeconds(40))).hasValue(Duration.ofSeconds(40));
     }
 
-    /** The first handshake of a node that has just started keeps a busy server calculating. */
+    /** The first TLS handshake of a newly started node can be slow on a busy server. */
     @Test
     void usesShortConnectTimeoutOnlyWithFallbackNodeAndPlainHttp() {
         assertThat(ApiClient.connectTimeoutFor(true, false)).isEqualTo(Duration.ofSeconds(1));
@@ -42,15 +42,15 @@ class ApiClientTest {
         assertThat(ApiClient.connectTimeoutFor(true, true)).isEqualTo(Duration.ofSeconds(5));
     }
 
-    /** As somebody does who has just started it. */
     @Test
     void waitsForNodeThatIsStarting() throws Exception {
-        // Nobody listens there yet, and nobody else can take it.
+        // Reserve a port without listening on it.
         var reservation = new Socket();
         reservation.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         var address = (InetSocketAddress) reservation.getLocalSocketAddress();
         var url = URI.create("http://127.0.0.1:" + address.getPort());
-        // To others its process is a node that has not opened its endpoint yet.
+        // The client looks for a node process by its command line. This dummy process poses as a
+        // node that is not listening yet.
         var process =
                 new ProcessBuilder("sh", "-c", "read end", "dev.belay.Main", "node", "x").start();
         try (var client = new ApiClient(List.of(url), Optional.empty(), Optional.empty())) {

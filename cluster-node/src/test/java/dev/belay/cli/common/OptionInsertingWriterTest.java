@@ -8,7 +8,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Commands that an answer names ask the same nodes as the one that prints it. */
+/**
+ * When the CLI suggests a command, it inserts the user's connection options so that the suggestion
+ * reaches the same cluster.
+ */
 class OptionInsertingWriterTest {
     private static String render(String text, String options, boolean isJson) {
         var out = new StringWriter();

@@ -58,7 +58,10 @@ class UpdateCommandTest {
         assertThat(restartCount).isZero();
     }
 
-    /** Another node could not note it, so the journal knows nothing of it yet. */
+    /**
+     * This node has acknowledged the next cluster version, which may take effect as soon as the
+     * other nodes do the same.
+     */
     @Test
     void refusesRollbackAfterNodeAcknowledgedNextVersion(@TempDir Path home) throws IOException {
         installTwoVersions(home);

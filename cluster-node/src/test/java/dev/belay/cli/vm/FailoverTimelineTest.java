@@ -8,7 +8,7 @@ import java.io.PrintWriter;
 import java.io.StringWriter;
 import org.junit.jupiter.api.Test;
 
-/** Where a failover went, as its first line tells it. */
+/** Tests the summary line of a failover timeline. */
 class FailoverTimelineTest {
     private static String render(String to, String totalMs) throws JsonProcessingException {
         var failover =

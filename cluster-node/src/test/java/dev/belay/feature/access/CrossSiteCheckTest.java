@@ -28,7 +28,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A page that somebody has open changes nothing here, and learns nothing. */
+/** Checks that a page from another site can neither change nor read anything through the API. */
 class CrossSiteCheckTest {
     private static final String TOKEN = "0123456789abcdef";
     private static final SharedTokenAuth NO_TOKEN = new SharedTokenAuth(Optional.empty());
@@ -49,7 +49,7 @@ class CrossSiteCheckTest {
                     List.of(),
                     Optional.empty());
 
-    /** Where this machine's own files are. */
+    /** The fake root directory for system files such as /etc/hosts. */
     @TempDir
     @SuppressWarnings("NullAway.Init")
     private Path root;
@@ -89,7 +89,7 @@ class CrossSiteCheckTest {
                 .isEqualTo(isAccepted);
     }
 
-    /** Operators have names from there that no setting of Belay has. */
+    /** Operators may use host names that appear in no Belay setting. */
     @ParameterizedTest
     @CsvSource({
         "kvm7:7350, true",
@@ -153,7 +153,7 @@ class CrossSiteCheckTest {
                 .isEmpty();
     }
 
-    /** That a real request has these headers, whatever the server makes of them. */
+    /** Uses raw requests, to check that the headers survive the HTTP server's parsing. */
     @ParameterizedTest
     @ValueSource(
             strings = {
@@ -175,7 +175,10 @@ class CrossSiteCheckTest {
         }
     }
 
-    /** Load balancers ask by names of their own, and need no more than that. */
+    /**
+     * A load balancer may send its own name in the Host header, and it needs only the readiness
+     * flag.
+     */
     @Test
     void healthCheckWithForeignHostReturnsOnlyReadiness() throws IOException {
         try (var node = new TestNode()) {

@@ -39,10 +39,14 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** What each role may do, asked from another machine: none of these requests is sent. */
+/**
+ * Tests the permissions of each role. The routes are called directly with a simulated remote
+ * address, so no request uses the network.
+ */
 class RolesTest {
     private static final ActorSystem<Void> SYSTEM = ActorSystem.create(Behaviors.empty(), "roles");
     private static final String REMOTE_ADDRESS = "192.0.2.7";
+    /** An operator whose access is limited to VMs that match {@code web*}. */
     private static final String SCOPED_OPERATOR = "web-operator";
 
     private final FakeCluster cluster = new FakeCluster();
@@ -100,7 +104,10 @@ class RolesTest {
         return new ObjectMapper().readTree(((HttpEntity.Strict) entity).getData().utf8String());
     }
 
-    /** Each is asked so that it is refused where it would change something or never end. */
+    /**
+     * Each request has an invalid query parameter, so that an authorized request fails with 400 and
+     * neither changes state nor starts a stream.
+     */
     @Test
     void everyOperationRequiresRoleDeclaredInOpenApi() throws Exception {
         JsonNode document;
@@ -152,7 +159,10 @@ class RolesTest {
         assertThat(status("GET", "/overview", SCOPED_OPERATOR)).isEqualTo(200);
     }
 
-    /** The fake node is a witness, so a permitted request ends in a conflict, not a download. */
+    /**
+     * The fake node is a witness and stores no images, so an authorized request fails with 409
+     * instead of downloading.
+     */
     @Test
     void allowLocalParameterRequiresAdminRole() throws Exception {
         var path = "/images/a?url=http://images.invalid/a";
@@ -166,7 +176,10 @@ class RolesTest {
         return HttpRequest.POST("/api/v1/vms").withEntity(ContentTypes.APPLICATION_JSON, spec);
     }
 
-    /** There the name is in the body, and so are files that may be anybody's. */
+    /**
+     * The VM's name is in the request body rather than in the URL. The body may also refer to other
+     * users' files.
+     */
     @Test
     void authorizesVmNameAndFilesInRequestBody() throws Exception {
         var allowedSpec =
@@ -190,7 +203,10 @@ class RolesTest {
         return send(request, SCOPED_OPERATOR, REMOTE_ADDRESS).status().intValue();
     }
 
-    /** A guest can write a header into its disk that names files of others, for another format. */
+    /**
+     * A guest can write a qcow2 header into its raw disk. After a format change, that header could
+     * expose other users' files.
+     */
     @Test
     void scopedOperatorCannotChangeDiskFormatOrBridge() throws Exception {
         var specTemplate =
@@ -240,7 +256,6 @@ class RolesTest {
         assertThat(status("DELETE", "/session", SCOPED_OPERATOR)).isEqualTo(200);
     }
 
-    /** Somebody listens to events, and is not let in any more. */
     @Test
     void eventStreamEndsWhenTokenIsRevoked() throws Exception {
         var stream = send(HttpRequest.GET("/api/v1/events/stream"), "viewer", REMOTE_ADDRESS);
@@ -265,7 +280,7 @@ class RolesTest {
             var request = HttpRequest.GET("/api/v1" + path);
             var responseText = bodyText(send(request, SCOPED_OPERATOR, REMOTE_ADDRESS));
             assertThat(responseText).as(path).doesNotContain("shop");
-            // There the fake has no such names.
+            // The fake cluster lists no VM names at these paths.
             if (!List.of("/concerns", "/servers").contains(path)) {
                 assertThat(responseText).as(path).contains("web1");
                 assertThat(bodyText(send(request, "viewer", REMOTE_ADDRESS))).as(path).contains("shop");
@@ -337,7 +352,7 @@ class RolesTest {
         assertThat(status("DELETE", "/vms", "viewer")).isEqualTo(405);
     }
 
-    /** Until the first account everybody on this machine is let in. */
+    /** Local callers need no credentials until the first account exists. */
     @Test
     void localCallersMustAuthenticateOnceAccountsExist() throws Exception {
         var listRequest = HttpRequest.GET("/api/v1/vms");

@@ -28,7 +28,10 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Calls the routes of nodes that share a fake cluster log. No request uses the network. */
+/**
+ * Tests the cookie sessions that clients obtain with the shared API token. The simulated nodes
+ * share a fake cluster log, and no request uses the network.
+ */
 class TokenSessionsTest {
     private static final ActorSystem<Void> SYSTEM =
             ActorSystem.create(Behaviors.empty(), "sessions");

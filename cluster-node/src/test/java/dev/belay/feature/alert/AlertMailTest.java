@@ -37,7 +37,7 @@ import javax.net.ssl.TrustManagerFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a mail server gets of an alert, and what becomes of one that it does not take. */
+/** Tests the content of alert emails and the handling of delivery failures. */
 class AlertMailTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
     private static final Instant OPENED_AT = Instant.parse("2026-12-23T03:00:00Z");
@@ -78,7 +78,7 @@ class AlertMailTest {
             assertThat(mailer(account).send(alert, "ops@example.org"))
                     .isEqualTo(
                             new DeliveryResult("mail", "", "ops@example.org: 250 2.0.0 queued as 4711"));
-            // Another node, which does not know that it was sent.
+            // Simulate a second node that sends the same alert.
             mailer(account).send(alert, "ops@example.org");
             mailer(account)
                     .send(
@@ -195,7 +195,10 @@ class AlertMailTest {
         }
     }
 
-    /** For the server its certificate with the key, or for the client the trust in it. */
+    /**
+     * Returns either a server context with the certificate and its key, or a client context that
+     * trusts the certificate.
+     */
     private SSLContext sslContext(boolean isServer) throws IOException, GeneralSecurityException {
         var keyStore = KeyStore.getInstance("PKCS12");
         try (var in = Files.newInputStream(directory.resolve("endpoint.p12"))) {
@@ -216,7 +219,10 @@ class AlertMailTest {
         return context;
     }
 
-    /** It says a little again and again, and never comes to an end. */
+    /**
+     * The server never finishes its greeting but keeps sending lines, so the client's read timeout
+     * never expires.
+     */
     @Test
     void hungMailServerDoesNotBlockOtherTransports() throws Exception {
         try (var server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
@@ -229,7 +235,7 @@ class AlertMailTest {
                                 Thread.sleep(20);
                             }
                         } catch (IOException | InterruptedException _) {
-                            // The client has had enough.
+                            // The client disconnected.
                         }
                     });
             var commandOutput = directory.resolve("command-output");
@@ -240,7 +246,7 @@ class AlertMailTest {
                             Webhook.NONE,
                             Optional.of(mailer(account)));
 
-            // The fake cluster has a problem: one of its servers never joined.
+            // The fake cluster triggers an alert, because its server beta never joined.
             var minutes = new AtomicLong();
             InstantSource fastClock = () -> Instant.EPOCH.plusSeconds(60 * minutes.incrementAndGet());
             var service =
@@ -292,12 +298,15 @@ class AlertMailTest {
                                     .send(alert(false, "Lost", ""), "ops@example.org")
                                     .error())
                     .contains("timed out", "1 s");
-            // Its connection is closed, too.
+            // The client must also close the connection.
             await().atMost(TIMEOUT).until(disconnected::isDone);
         }
     }
 
-    /** Installed nodes have a small Java: what the library asks for has to be in it. */
+    /**
+     * The package ships a reduced Java runtime, which must include the modules that the mail
+     * library needs.
+     */
     @Test
     void packagedRuntimeHasAllModulesNeededForMail() throws Exception {
         var modules =

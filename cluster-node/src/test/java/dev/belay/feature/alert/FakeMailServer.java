@@ -16,11 +16,13 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 
 /**
- * Speaks SMTP on loopback, and keeps what it gets. It knows nobody whose address begins with no-.
+ * An SMTP server on the loopback interface that records the mail it receives. It rejects recipients
+ * whose address starts with "no-".
  */
 final class FakeMailServer implements AutoCloseable {
     /**
-     * @param credentials as the client sent it; empty: without
+     * A received message.
+     * @param credentials the Base64 credentials, or empty if the client did not authenticate
      */
     record Mail(boolean isEncrypted, String credentials, List<String> recipients, List<String> lines) {
         String header(String name) {
@@ -42,9 +44,7 @@ final class FakeMailServer implements AutoCloseable {
     private final ServerSocket socket;
     private final Optional<SSLContext> tls;
 
-    /**
-     * @param tls with which it offers STARTTLS
-     */
+    /** Starts the server, which offers STARTTLS if {@code tls} is present. */
     FakeMailServer(Optional<SSLContext> tls) throws IOException {
         this.socket = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
         this.tls = tls;
@@ -61,7 +61,7 @@ final class FakeMailServer implements AutoCloseable {
                 var client = socket.accept();
                 Thread.ofVirtual().start(() -> serve(client));
             } catch (IOException _) {
-                // It is closed.
+                // The server socket was closed.
             }
         }
     }
@@ -71,7 +71,7 @@ final class FakeMailServer implements AutoCloseable {
             sendLine(client, "220 mail.example.org");
             handleCommands(client, false);
         } catch (IOException _) {
-            // The client has gone.
+            // The client disconnected.
         }
     }
 

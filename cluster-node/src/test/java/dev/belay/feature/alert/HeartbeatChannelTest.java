@@ -22,7 +22,7 @@ class HeartbeatChannelTest {
         server.createContext(
                 "/",
                 exchange -> {
-                    // The first one fails, which keeps nobody from the next.
+                    // The first request fails, which must not prevent later heartbeats.
                     exchange.sendResponseHeaders(requestCount.getAndIncrement() == 0 ? 500 : 204, -1);
                     exchange.close();
                 });

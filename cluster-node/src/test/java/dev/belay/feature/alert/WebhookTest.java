@@ -29,7 +29,7 @@ class WebhookTest {
                             ""),
                     Instant.EPOCH);
 
-    /** Only formats: nothing is sent. */
+    /** Formats the request body without sending it. */
     private static JsonNode body(String url) throws IOException {
         return new ObjectMapper().readTree(new Webhook(url, "auto").alertPayload(ALERT).body());
     }

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The journal's leader makes what is due, and the journal keeps what came of it. */
+/** Checks that the Raft leader runs the scheduled backups and records their results. */
 @Timeout(120)
 class DailyBackupsTest {
     private static final ActorTestKit TEST_KIT = ActorTestKit.create();
@@ -142,7 +142,9 @@ class DailyBackupsTest {
                 });
     }
 
-    /** Follows a backup that says nothing, and waits until its server hears that nobody listens. */
+    /**
+     * Monitors a backup that reports no progress, and waits until the monitor closes the stream.
+     */
     private Optional<BackupAttempt> monitorStalledBackup(Instant startedAt, BooleanSupplier shouldContinue)
             throws InterruptedException {
         var idleStreams =

@@ -23,7 +23,10 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** When a server is cut off, and what it is asked before. */
+/**
+ * A drill tests failover by cutting a server off from the cluster. These tests cover the checks
+ * that run beforehand.
+ */
 class DrillRunnerTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName GAMMA = new ServerName("gamma");
@@ -41,7 +44,7 @@ class DrillRunnerTest {
                     _ -> hasFenceAgent,
                     Clock.systemUTC());
 
-    /** Says yes, unless told otherwise. */
+    /** Accepts every drill unless {@code refusal} is set. */
     static final class FakeServers implements DrillRunner.DrillActorGateway {
         final ActorTestKit testKit = ActorTestKit.create();
         final List<String> sentMessages = new CopyOnWriteArrayList<>();
@@ -66,6 +69,7 @@ class DrillRunnerTest {
         servers.testKit.shutdownTestKit();
     }
 
+    /** Returns the reason for a refusal, or an empty string if the drill began. */
     private String tryBeginDrill(ServerName server, boolean allowPowerOff) {
         return runner.beginDrill(server, allowPowerOff).toCompletableFuture().join()
                         instanceof Reply.Refused<Drill>(var _, var reason)

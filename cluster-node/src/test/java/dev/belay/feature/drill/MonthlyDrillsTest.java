@@ -26,7 +26,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The journal's word decides who begins a drill, and keeps what came of it. */
+/**
+ * A drill tests failover by cutting a server off from the cluster. These tests check that a
+ * scheduled drill starts only once and that its result is recorded.
+ */
 class MonthlyDrillsTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BETA = new ServerName("beta");
@@ -62,7 +65,7 @@ class MonthlyDrillsTest {
         servers.testKit.shutdownTestKit();
     }
 
-    /** As a node that has just started does. */
+    /** Polls with a new scheduler, like a node that has just started. */
     private void pollAt(Instant now) throws InterruptedException {
         cluster.drillRequestTime = now;
         new DrillScheduler(cluster, cluster, () -> false, BETA, runner, Clock.fixed(now, ZoneOffset.UTC))

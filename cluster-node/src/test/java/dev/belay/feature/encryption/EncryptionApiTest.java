@@ -13,7 +13,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Encryption between the nodes, and the keys. */
+/** Tests the API for cluster encryption and node keys. */
 class EncryptionApiTest {
     private static final String PATH = "/api/v1/cluster/encryption";
     private static final String KEY = "A".repeat(43) + "=";

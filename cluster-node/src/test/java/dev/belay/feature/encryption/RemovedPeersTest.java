@@ -7,6 +7,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
+/** Tests how long a node remains a WireGuard peer after it has been removed from the cluster. */
 class RemovedPeersTest {
     private static final Set<ServerName> REMOVED_NODES = Set.of(new ServerName("alpha"));
     private static final int MANY_POLLS = 1000;
@@ -21,7 +22,10 @@ class RemovedPeersTest {
         return retainedPeers;
     }
 
-    /** Whoever voted alone hands the journal over, and needs the next voter's answer for that. */
+    /**
+     * If the removed node was the only Raft voter, it must still reach its successor to hand over
+     * the log.
+     */
     @Test
     void retainsRemovedNodeWhileItIsStillVoter() {
         assertThat(retainedPeersAfter(MANY_POLLS, Optional.of(Set.of("alpha", "bravo")))).isEqualTo(REMOVED_NODES);

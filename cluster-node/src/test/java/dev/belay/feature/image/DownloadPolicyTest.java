@@ -13,7 +13,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests the rule on address literals, without name lookups or connections. */
+/**
+ * Tests which addresses an image may be downloaded from. The tests perform no name lookups and open
+ * no connections.
+ */
 class DownloadPolicyTest {
     private final DownloadPolicy policy =
             new DownloadPolicy(
@@ -72,7 +75,10 @@ class DownloadPolicyTest {
         assertThat(policy.forbiddenAddressKind(socketAddress("192.0.2.1", 443))).isEmpty();
     }
 
-    /** Unlike a literal, an AAAA record can yield a mapped address that stays in IPv6 form. */
+    /**
+     * Java converts an IPv4-mapped literal to IPv4, but the same address from an AAAA record can
+     * remain an {@code Inet6Address}.
+     */
     @Test
     void treatsMappedAddressFromDnsAsIpv4() throws IOException {
         var mapped =

@@ -16,7 +16,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Images of the cluster, and VMs that name them. */
+/** Tests the API for cluster images and the VMs that reference them. */
 class ImageApiTest {
     private static final String PATH = "/api/v1/images";
     private static final String CHECKSUM = "5".repeat(64);
@@ -82,7 +82,7 @@ class ImageApiTest {
                 .containsExactly(new CdromSpec("cd", Optional.of("drivers.iso@" + CHECKSUM + ".iso")));
     }
 
-    /** People send what they were shown, with a field changed. */
+    /** Users often fetch a VM, edit one field, and send the result back. */
     @Test
     void putAcceptsJsonReturnedByGet() {
         addImage("debian");
@@ -168,7 +168,7 @@ class ImageApiTest {
         assertThat(node.get(PATH).body().at("/0/name").asText()).isEqualTo("win.iso");
     }
 
-    /** There may be VMs of which such a node has not heard. */
+    /** A partitioned node may be unaware of new VMs that use the image. */
     @Test
     void partitionedNodeRefusesToRemoveImage() {
         addImage("debian");
@@ -180,7 +180,9 @@ class ImageApiTest {
         assertThat(node.get(PATH).body().at("/0/name").asText()).isEqualTo("debian");
     }
 
-    /** A backup has mirrored disks only. Others begin as the same image as before. */
+    /**
+     * A backup contains only mirrored disks. Other disks are recreated from their original image.
+     */
     @Test
     void restoresBackupOfVmThatReferencesImage() {
         addImage("debian");

@@ -30,7 +30,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Every name resolves to loopback, where only this test's own web servers are contacted. */
+/**
+ * A fake resolver maps every host name to loopback, so the tests contact only their own web
+ * servers.
+ */
 @Timeout(300)
 class ImageDownloadTest {
     private static final ActorSystem<Void> SYSTEM =
@@ -68,7 +71,7 @@ class ImageDownloadTest {
         SYSTEM.terminate();
     }
 
-    /** Returns the host and port. */
+    /** Starts the server and returns its address as {@code host:port}. */
     private String serve(HttpServer server) throws IOException {
         server.bind(new InetSocketAddress(LOOPBACK, 0), 0);
         server.createContext(

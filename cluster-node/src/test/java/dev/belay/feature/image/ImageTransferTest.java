@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
-/** Uploads, and downloads from a web server on loopback. */
+/** Tests image uploads, and downloads from a web server on the loopback interface. */
 @Timeout(300)
 class ImageTransferTest {
     private static final String PATH = "/api/v1/images";

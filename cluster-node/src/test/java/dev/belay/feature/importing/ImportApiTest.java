@@ -38,7 +38,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Real files and a real qemu-img, behind the real API and a fake cluster. */
+/**
+ * Imports VMs of other hypervisors through the API. The files and qemu-img are real, and the
+ * cluster is fake.
+ */
 @Tag("guests")
 class ImportApiTest {
     private static final int MIB = 1 << 20;
@@ -361,7 +364,8 @@ class ImportApiTest {
                                 : List.of();
                     }
                 };
-        // Only the copy asks for the free space.
+        // The free space is first queried when the disks are copied. Use that query as a hook to
+        // start the timeouts.
         freeSpace =
                 _ -> {
                     remainingTimeouts.set(6);

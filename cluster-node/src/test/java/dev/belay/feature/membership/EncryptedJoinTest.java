@@ -28,7 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Machines join where nodes speak encrypted. */
+/** Tests how machines join an encrypted cluster. */
 class EncryptedJoinTest {
     private static final ServerName BRAVO = new ServerName("bravo");
     private static final ServerName REMOVED_NODE = new ServerName("former");

@@ -8,7 +8,7 @@ import dev.belay.http.TestNode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Tokens for machines that join, and nodes that leave. */
+/** Tests join tokens and the removal of nodes. */
 class MembershipApiTest {
     private final TestNode node = new TestNode();
 

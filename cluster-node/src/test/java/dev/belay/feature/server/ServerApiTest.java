@@ -11,7 +11,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Disarming, quarantine, and a person's word that a server is off. */
+/**
+ * Tests the API for disarming (suspending automatic failover), quarantine, maintenance mode and
+ * manual power-off confirmation.
+ */
 class ServerApiTest {
     private final TestNode node = new TestNode();
 

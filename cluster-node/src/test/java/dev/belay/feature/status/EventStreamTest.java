@@ -48,7 +48,7 @@ class EventStreamTest {
             receivedIds = new ArrayList<>(client.ids);
         }
         appendEvents(10);
-        // As a browser does: the old address, and the last id that it has seen.
+        // Reconnect like a browser, with the original URL and the last received ID.
         try (var client = new SseClient("/api/v1/events/stream?from=1", "" + receivedIds.getLast())) {
             client.awaitEvents(10);
             appendEvents(5);
@@ -122,7 +122,6 @@ class EventStreamTest {
         }
     }
 
-    /** Reads a stream until it is closed. */
     private final class SseClient implements AutoCloseable {
         final List<Long> ids = Collections.synchronizedList(new ArrayList<>());
         private final List<String> lines = Collections.synchronizedList(new ArrayList<>());
@@ -151,15 +150,14 @@ class EventStreamTest {
                                     body, java.nio.charset.StandardCharsets.UTF_8))) {
                 for (var line = reader.readLine(); line != null; line = reader.readLine()) {
                     lines.add(line);
-                    // An empty one is a message, too, to whoever reads the stream as the standard
-                    // says.
+                    // A standard SSE client would treat an empty data line as a message.
                     assertThat(line).isNotEqualTo("data:");
                     if (line.startsWith("id:")) {
                         ids.add(Long.parseLong(line.substring(3).strip()));
                     }
                 }
             } catch (java.io.IOException e) {
-                // Closed by the test.
+                // The test closed the stream.
             }
         }
 

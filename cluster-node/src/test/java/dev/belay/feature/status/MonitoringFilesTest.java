@@ -17,7 +17,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** The dashboard and the alert rules that come with Belay ask for nothing that no node tells. */
+/** Checks that the bundled dashboard and alert rules use only metrics that nodes export. */
 class MonitoringFilesTest {
     private static final Path PACKAGE_DIRECTORY = Path.of("../deployment/package");
     private static final Pattern METRIC = Pattern.compile("\\bbelay_[a-z_]+\\b");
@@ -29,7 +29,10 @@ class MonitoringFilesTest {
         node.close();
     }
 
-    /** Those of a cluster in which everything has happened: others have no figures. */
+    /**
+     * Returns the names of all exported metrics. Some metrics appear only after a failover or an
+     * uplink failure, so this method triggers both.
+     */
     private Set<String> exportedMetrics() {
         node.createVm("web");
         node.cluster.failOverFromAlpha(new VmName("web"));

@@ -15,7 +15,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** The cluster at one glance; that answers are as described is checked with each. */
+/**
+ * Tests the cluster overview endpoints. {@code TestNode} also validates each response against the
+ * OpenAPI document.
+ */
 @Timeout(300)
 class OverviewApiTest {
     private final TestNode node = new TestNode();
@@ -75,6 +78,10 @@ class OverviewApiTest {
         assertProblem(node.get("/api/v1/servers/omega/what-if"), 404, "server-not-found", "omega");
     }
 
+    /**
+     * A drill tests failover by isolating a server. Its stage is CUT while the server is isolated,
+     * and BACK once it has rejoined.
+     */
     @Test
     void drillReportsForecastAndMeasurement() {
         var path = "/api/v1/servers/alpha/drill";

@@ -8,7 +8,10 @@ import dev.belay.http.TestNode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Which versions there are, and the end of an update. */
+/**
+ * Tests the API that lists node versions and finishes an update. The JSON field {@code speaks}
+ * holds the cluster versions that a node supports.
+ */
 class VersionApiTest {
     private final TestNode node = new TestNode();
 

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** VMs that change, and disks that outlive them. */
+/** Tests changes to VMs, and the disks that remain after a VM is deleted. */
 @Timeout(300)
 class ChangeApiTest {
     private static final String VMS_PATH = "/api/v1/vms";
@@ -134,7 +134,7 @@ class ChangeApiTest {
                 .contains("no CD drive 'cd'", "install");
     }
 
-    /** Only its files tell how large a disk is that began as an image. */
+    /** The size of a disk created from an image can be determined only from its files. */
     @Test
     void refusesToShrinkDiskCreatedFromImage() {
         var imageSpec = spec(128, 64).replace("sizeMiB: 64", "image: /srv/web.raw");
@@ -246,7 +246,10 @@ class ChangeApiTest {
         assertThat(node.cluster.diskFiles).hasSize(1);
     }
 
-    /** A node that is cut off may know of a deletion, and not of the VM that came after. */
+    /**
+     * A partitioned node may have seen that the VM was deleted, but missed that a new VM reuses its
+     * disk.
+     */
     @Test
     void partitionedNodeTreatsAllDisksAsInUse() {
         create("");
@@ -258,7 +261,10 @@ class ChangeApiTest {
         assertThat(remove("/legs/web/root.raw").status()).isEqualTo(409);
     }
 
-    /** Whoever raised it since would lose that without a word. */
+    /**
+     * Resetting the level to its default would silently lower the VM's protection whenever a user
+     * reapplies an old file.
+     */
     @Test
     void specWithoutLevelKeepsCurrentLevel() {
         assertThat(sendYaml("POST", VMS_PATH, spec(128, 64)).status()).isEqualTo(201);

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A guest's screen and console over HTTP. */
+/** Tests the API for a guest's screen, serial console and backups. */
 class GuestApiTest {
     private static final String VM_PATH = "/api/v1/vms/web";
 
@@ -101,7 +101,7 @@ class GuestApiTest {
         assertThat(response.contentType()).isEqualTo("image/png");
     }
 
-    /** Whoever has the folder can make the VM again from the specification in it. */
+    /** The specification in the backup directory must be sufficient to recreate the VM. */
     @Test
     void backupStreamsProgressAndStoresValidSpec() {
         node.cluster.guestOutput = Optional.of("{\"done\":true}\n");

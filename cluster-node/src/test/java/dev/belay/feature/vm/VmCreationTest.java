@@ -12,7 +12,7 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** One VM that is there already, several at once, and what another VM has. */
+/** Tests duplicate creation, batch creation, and conflicts with the resources of other VMs. */
 class VmCreationTest {
     private static final String SPEC_TEMPLATE =
             "name: %s\nmemoryMiB: 128\ndisks: [{name: root, kind: %s, path: %s}]\n";
@@ -90,7 +90,10 @@ class VmCreationTest {
         assertThat(node.cluster.requests).noneMatch(VmInput.Start.class::isInstance);
     }
 
-    /** It may be one that somebody else made in the same moment, and runs. */
+    /**
+     * The reply to the first create command is lost. The VM that now has that name may therefore
+     * belong to another user.
+     */
     @Test
     void rollbackSparesVmThatAnotherUserMayHaveCreated() {
         node.cluster.rejectedVm = "db";

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The parsers that need no qemu-img. Run longer with -Dfuzz.rounds=N. */
+/**
+ * Tests Belay's own VHDX, XVA and manifest parsers with valid and damaged files. Use {@code
+ * -Dfuzz.rounds=N} for a longer run.
+ */
 class DamagedFilesTest {
     private static final int MIB = 1 << 20;
     private static final int ROUNDS = Integer.getInteger("fuzz.rounds", 60);
@@ -38,7 +41,10 @@ class DamagedFilesTest {
         return new ImportMonitor(dir, _ -> Long.MAX_VALUE);
     }
 
-    /** Each MiB has zeros, noise, or a few sectors of noise. */
+    /**
+     * Writes a raw disk in which each MiB is all zeros, all random data, or zeros with a few random
+     * sectors.
+     */
     private Path randomDisk(String name, Random random, int mebibytes) throws IOException {
         var bytes = new byte[mebibytes * MIB];
         for (int block = 0; block < mebibytes; block++) {
@@ -145,7 +151,10 @@ class DamagedFilesTest {
         assertThat(rejectedCount).isPositive();
     }
 
-    /** A lost checksum of the last chunk, or a lost end mark, costs no data. */
+    /**
+     * Some damage leaves the disk data intact, such as losing only the last chunk's checksum or the
+     * end-of-archive marker.
+     */
     @Test
     void rejectsDamagedXvaUnlessDiskDataIsIntact() throws IOException {
         var random = new Random(5);

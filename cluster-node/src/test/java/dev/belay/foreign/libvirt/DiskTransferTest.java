@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(60)
 class DiskTransferTest {
     @Test
-    @SuppressWarnings("NullAway") // A copy does not use the cluster.
+    @SuppressWarnings("NullAway") // The cluster dependencies are null, because copying disks does not use them.
     void copyWaitsForOtherBulkWorkAndReportsBytes(@TempDir Path directory) throws IOException {
         var settings = TestSettings.in(directory).build();
         TestProgram.write(settings.qemuImg(), "#!/bin/sh\necho {}\n");

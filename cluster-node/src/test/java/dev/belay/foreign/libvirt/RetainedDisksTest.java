@@ -17,6 +17,10 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Retained disks are the disk copies that Belay keeps after a libvirt VM has been removed from the
+ * cluster.
+ */
 class RetainedDisksTest {
     private static final VmName WEB = new VmName("web");
     private static final String XML =

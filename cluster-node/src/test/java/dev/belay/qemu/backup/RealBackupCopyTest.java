@@ -55,7 +55,10 @@ class RealBackupCopyTest {
         blocks.put(offset, block);
     }
 
-    /** Backs up a disk with the current blocks, and checks that the backup equals it. */
+    /**
+     * Writes {@code blocks} to a new disk, backs up that disk, and asserts that the backup has the
+     * same content.
+     */
     private BackupDirectory backUp(long size) throws IOException {
         var settings = QemuLab.settings(dir, "copy", "BELAY_QEMU");
         var disk = dir.resolve("root.raw");
@@ -110,7 +113,7 @@ class RealBackupCopyTest {
         }
     }
 
-    /** Comparing the holes would take far longer than the test's timeout. */
+    /** The test would time out if the backup read the holes of this 600 GiB sparse file. */
     @Test
     void incrementalBackupSkipsHoles() throws IOException {
         long size = 600L << 30;

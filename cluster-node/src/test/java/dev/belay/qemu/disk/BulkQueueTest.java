@@ -77,7 +77,10 @@ class BulkQueueTest {
                 .hasMessage("a and b");
     }
 
-    /** Throws the names of the running jobs if this one has to wait. */
+    /**
+     * Starts a job. If the job would have to wait, this method throws an exception that lists the
+     * running jobs.
+     */
     private Slot start(Urgency urgency, int priority, String name) {
         return queue.enter(
                 urgency,

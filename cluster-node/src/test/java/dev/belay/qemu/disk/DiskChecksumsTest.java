@@ -15,13 +15,13 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Where two copies of a disk differ, by their hashes. */
+/** Tests how checksums locate the differences between two copies of a disk. */
 class DiskChecksumsTest {
     private static final int MAX_RANGES = 100;
     private static final int CHUNK_BYTES = 256 * 1024;
     private static final long HASH_KEY = 4;
 
-    /** Its last chunk is a part of one. */
+    /** The disk ends with a partial chunk. */
     private static final int DISK_BYTES = 8 * CHUNK_BYTES + 512;
 
     @TempDir
@@ -94,7 +94,7 @@ class DiskChecksumsTest {
                 .containsExactly(new Range(CHUNK_BYTES, 2 * CHUNK_BYTES), new Range(8 * CHUNK_BYTES, 512));
     }
 
-    /** Else who knows it could write bytes that are taken for others. */
+    /** With predictable hashes, a guest could write colliding data. */
     @Test
     void hashesDependOnKey() throws IOException {
         var disk = createDisk("local", DISK_BYTES);
@@ -110,7 +110,7 @@ class DiskChecksumsTest {
         assertThat(differingRanges(disk, createDisk("peer", DISK_BYTES))).containsExactly(new Range(5 * CHUNK_BYTES, CHUNK_BYTES));
     }
 
-    /** So that QEMU is told of them in a second. */
+    /** The number of ranges is limited so that they can be passed to QEMU quickly. */
     @Test
     void mergesRangesToStayWithinLimit() throws IOException {
         var disk = createDisk("local", DISK_BYTES);

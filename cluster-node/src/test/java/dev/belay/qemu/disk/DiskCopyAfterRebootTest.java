@@ -25,7 +25,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What a copy of a disk is worth after its server has booted anew. */
+/**
+ * Tests whether a disk copy keeps its base epoch across a reboot. The base epoch identifies the
+ * sync that produced the copy, and allows the next sync to be incremental.
+ */
 class DiskCopyAfterRebootTest {
     private static final Epoch EPOCH = new Epoch(8);
     private static final VmName VM = new VmName("web");
@@ -40,7 +43,6 @@ class DiskCopyAfterRebootTest {
     @SuppressWarnings("NullAway.Init")
     private DiskCopyFiles diskCopies;
 
-    /** It was whole, and its server's part in it is over. */
     @BeforeEach
     void createSyncedCopy() throws IOException {
         diskCopies = new DiskCopyFiles(NoQemuSettings.create(dir, Optional.empty()));
@@ -78,7 +80,10 @@ class DiskCopyAfterRebootTest {
         assertThat(Files.readAllBytes(copyFile())[0]).isEqualTo((byte) 68);
     }
 
-    /** After a power cut nobody knows what is missing, but the most of it need not be copied. */
+    /**
+     * A power cut may have lost unflushed writes. The data is kept, because a sync can compare
+     * checksums and copy only the differences.
+     */
     @Test
     void losesBaseEpochButKeepsDataWhenNotFlushed() throws IOException {
         simulateReboot();
@@ -92,7 +97,7 @@ class DiskCopyAfterRebootTest {
         diskCopies.flushAll();
         simulateReboot();
         var originalCtime = Files.getAttribute(copyFile(), "unix:ctime");
-        // The kernel's clock for files moves in steps of some milliseconds.
+        // File timestamps advance in steps of several milliseconds.
         await().atMost(Duration.ofSeconds(60))
                 .until(() -> {
                     writeFirstByte(69);
@@ -102,7 +107,7 @@ class DiskCopyAfterRebootTest {
         assertThat(prepareNextSync()).isEmpty();
     }
 
-    /** From a backup, say, that looks just the same. */
+    /** Simulates a restore from a backup that preserves the file's attributes. */
     @Test
     void losesBaseEpochWhenFileIsReplaced() throws IOException {
         diskCopies.flushAll();
@@ -114,7 +119,7 @@ class DiskCopyAfterRebootTest {
         assertThat(prepareNextSync()).isEmpty();
     }
 
-    /** It may have been filled in part, and a guest may have written. */
+    /** A partial sync or a guest may have modified the copy. */
     @Test
     void flushDoesNotRecordBaseEpochWhileCopyIsSyncingOrInUse() throws IOException {
         diskCopies.flushAll();
@@ -128,7 +133,6 @@ class DiskCopyAfterRebootTest {
         assertThat(diskCopies.paths().baseFile(VM)).doesNotExist();
     }
 
-    /** An earlier version of Belay wrote it. */
     @Test
     void legacyBaseMarkerIsValidOnlyUntilReboot() throws IOException {
         var legacyMarker = "{\"epoch\": {\"value\": 8}, \"boot\": \"%s\"}".formatted(HostBoot.currentId());

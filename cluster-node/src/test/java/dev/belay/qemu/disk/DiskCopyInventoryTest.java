@@ -35,7 +35,7 @@ class DiskCopyInventoryTest {
             esac
             """;
 
-    /** Its newest bytes were beside it, as were those of a disk that the VM still has. */
+    /** Both the removed disk and the remaining disk have their latest data in overlay files. */
     @Test
     void vmCanStartAfterRemovalOfDiskThatHasOverlays(@TempDir Path dir) throws IOException {
         var settings =

@@ -13,7 +13,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Whoever opens a pipe to write to it waits until somebody reads: so it stands for the disk. */
+/**
+ * Simulates a stalled disk with a FIFO: opening a FIFO for writing blocks until it has a reader.
+ */
 class DiskStallDetectorTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -66,11 +68,11 @@ class DiskStallDetectorTest {
         isNeeded.set(true);
         detector.start();
         await().atMost(TIMEOUT).until(() -> Files.exists(directory.resolve(DiskStallDetector.PROBE_FILE)));
-        // One that is slow now and then stands still for a moment.
+        // A slow test disk may briefly be reported as stalled.
         await().atMost(TIMEOUT).untilFalse(isStalled);
     }
 
-    /** It looks each second. */
+    /** Waits to see whether reports have ceased. A running detector reports once per second. */
     private boolean hasStopped() throws InterruptedException {
         int countBefore = reportCount.get();
         Thread.sleep(2500);

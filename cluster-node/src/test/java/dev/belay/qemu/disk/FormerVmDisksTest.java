@@ -19,11 +19,17 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Disks of an earlier VM come back, whatever a start left where they shall lie. */
+/**
+ * A new VM can inherit the disks of a removed VM with the same name. These tests verify that those
+ * disks are moved back into the VM's directory, even if it contains leftover files.
+ */
 class FormerVmDisksTest {
     private static final VmName VM = new VmName("web");
 
-    /** Of the VM that is created with the disks of the first one, after another came to nothing. */
+    /**
+     * Three VMs had the same name in turn. The second failed to start. This is the history of the
+     * third, which inherits the disks of the first.
+     */
     private static final DiskHistory INHERITING_HISTORY =
             new DiskHistory(new Epoch(7), false)
                     .inheriting(
@@ -52,7 +58,7 @@ class FormerVmDisksTest {
         Files.move(paths.directory(VM), paths.setAsideDirectory(VM, new Epoch(7)));
     }
 
-    /** Whose programs do nothing, and succeed. */
+    /** Returns settings in which every external program is {@code /bin/true}. */
     static QemuSettings settings(Path dir) {
         var program = Path.of("/bin/true");
         return TestSettings.in(dir)
@@ -90,7 +96,7 @@ class FormerVmDisksTest {
         assertClaimRestoresOldDisks();
     }
 
-    /** An administrator's file is nobody's to delete. */
+    /** Belay must never delete an administrator's file. */
     @Test
     void restoresDisksAndPreservesUnrelatedFile() throws IOException {
         Files.createDirectory(paths.directory(VM));

@@ -18,7 +18,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A new cluster knows nothing of the disks that an earlier one left, and takes none by itself. */
+/**
+ * Verifies that a new cluster sets the disks of a previous cluster aside by renaming their
+ * directory, and never reuses them automatically.
+ */
 class PreviousClusterDisksTest {
     static final VmName VM = new VmName("web");
     static final VmSpec SPEC =
@@ -63,7 +66,7 @@ class PreviousClusterDisksTest {
         assertThat(setAsideDirectory(1).resolve("root.raw")).hasContent("old");
     }
 
-    /** The server's process may die in the middle, and clusters may be lost more than once. */
+    /** {@code setAllAside} runs again after a crash, and each time the cluster is recreated. */
     @Test
     void settingDisksAsideAgainPreservesEarlierDirectories() throws IOException {
         diskCopies.setAllAside();
@@ -76,7 +79,10 @@ class PreviousClusterDisksTest {
         assertThat(setAsideDirectory(2).resolve("root.raw")).hasSize(1024 * 1024);
     }
 
-    /** Epochs begin anew, and an heir would look for its disks by their epoch. */
+    /**
+     * The marker identifies the disks' owner by its epoch (instance number). A new cluster reuses
+     * these numbers, so a leftover marker could match an unrelated VM.
+     */
     @Test
     void settingDisksAsideRemovesFirstEpochMarker() throws IOException {
         Files.move(paths.directory(VM), paths.setAsideDirectory(VM, new Epoch(7)));
@@ -84,7 +90,6 @@ class PreviousClusterDisksTest {
         assertThat(DiskCopyMarkers.firstEpoch(setAsideDirectory(1))).isEmpty();
     }
 
-    /** Why a disk is not whole stays true. */
     @Test
     void partialCopyIsStillReportedAsIncomplete() throws IOException {
         new DiskCopyMarkers(paths).writeMarker(VM, new Marker(Marker.Kind.FILLING, new Epoch(2), List.of("root")));

@@ -33,7 +33,12 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Legs and their overlays with the real qemu-img. */
+/**
+ * Tests a server's copies of mirrored disks with the real qemu-img. The copies are stored in {@code
+ * data/legs}. An epoch is the number of a VM instance. A copy's base epoch identifies the sync that
+ * produced it, and allows the next sync to be incremental. Overlays are qcow2 files that hold the
+ * latest writes of a lockstep secondary.
+ */
 @Tag("disks")
 class RealDiskCopyFilesTest {
     private static final int MIB = 1024 * 1024;
@@ -71,7 +76,7 @@ class RealDiskCopyFilesTest {
         assertThat(result.isSuccess()).describedAs(result.errorMessage()).isTrue();
     }
 
-    /** As a guest would: 4 KiB of one byte. */
+    /** Simulates a guest write that fills 4 KiB with one byte value. */
     private void writeBlock(Path overlay, int offset, int value) {
         runQemuImg(
                 "bench",
@@ -118,7 +123,10 @@ class RealDiskCopyFilesTest {
                 .containsExactlyInAnyOrder("a.raw", "b.raw", "since.json");
     }
 
-    /** Repeated while it is being filled is one thing; what was in lockstep may be the newest. */
+    /**
+     * A duplicate request is harmless during the sync. Afterward the copy may hold the latest data,
+     * so the request must be rejected.
+     */
     @Test
     void rejectsSecondSyncForAlreadySyncedEpoch() throws IOException {
         var spec = spec(disk("a"));
@@ -139,7 +147,10 @@ class RealDiskCopyFilesTest {
         assertThat(diskCopies.isSyncing(VM, EPOCH.next())).isTrue();
     }
 
-    /** It may be the only state of the disk that is left. */
+    /**
+     * The disks take their size from an image that has been deleted. A request that fails for this
+     * reason must not modify the existing copy, which may be the only copy left.
+     */
     @Test
     void syncPreservesExistingCopyWhenImageIsMissing()
             throws IOException {
@@ -169,7 +180,7 @@ class RealDiskCopyFilesTest {
         assertThat(diskCopies.isSyncing(VM, EPOCH.next())).isTrue();
     }
 
-    /** Filled at this epoch, and untouched since. */
+    /** Creates disk copies that were synced at {@code EPOCH} and have not been modified since. */
     private VmSpec createSyncedCopies() throws IOException {
         var spec = spec(disk("a"), disk("b"));
         assertThat(diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, false)).isEmpty();
@@ -190,11 +201,11 @@ class RealDiskCopyFilesTest {
         for (var disk : spec.disks()) {
             assertThat(readByte(diskCopies.paths().copyFile(VM, disk), 0)).isEqualTo(68);
         }
-        // Worth nothing all the same until it is filled.
+        // The copy is still unusable until the sync completes.
         assertThat(diskCopies.isSyncing(VM, EPOCH.next())).isTrue();
-        // It may have been filled in part.
+        // The interrupted sync may have overwritten parts of the copy, so it has no base epoch.
         assertThat(diskCopies.prepareForSync(spec, EPOCH.next().next(), DiskHistory.HAS_RUN, false)).isEmpty();
-        // But not all of it has to be copied again.
+        // The data is kept, so that only the differences have to be transferred.
         assertThat(readByte(diskCopies.paths().copyFile(VM, spec.disks().getFirst()), 0)).isEqualTo(68);
     }
 
@@ -230,7 +241,7 @@ class RealDiskCopyFilesTest {
         assertThat(diskCopies.paths().copyFile(VM, spec.disks().getLast())).hasSize(MIB);
     }
 
-    /** A guest has written this to the first byte of its disk. */
+    /** Starts the VM and writes the value to the first byte of its disk. */
     private void simulateGuestRun(int value, DiskSpec disk) throws IOException {
         diskCopies.prepareForStart(spec(disk), EPOCH, DiskHistory.NONE);
         diskCopies.markInUse(VM);
@@ -239,7 +250,9 @@ class RealDiskCopyFilesTest {
         }
     }
 
-    /** Of the VM that is created after one whose newest epoch was EPOCH. */
+    /**
+     * The history of a VM that reuses the name of a deleted VM whose last epoch was {@code EPOCH}.
+     */
     private static final DiskHistory RECREATED_VM_HISTORY = new DiskHistory(EPOCH, false);
 
     private static final Epoch NEXT_EPOCH = EPOCH.next();
@@ -268,12 +281,12 @@ class RealDiskCopyFilesTest {
         diskCopies.prepareForSync(spec(disk("a")), NEXT_EPOCH, new DiskHistory(EPOCH, true), true);
         assertThat(readByte(diskCopies.paths().copyFile(VM, disk("a")), 0)).isZero();
         assertThat(readByte(setAsideFile(), 0)).isEqualTo(69);
-        // Its own is filled anew.
+        // The copy now belongs to the new VM, so a second sync does not set it aside.
         diskCopies.prepareForSync(spec(disk("a")), NEXT_EPOCH.next(), new DiskHistory(EPOCH, true), true);
         assertThat(dir.resolve("data/legs").toFile().list()).hasSize(2);
     }
 
-    /** It may be the last one there is. */
+    /** Even an incomplete copy may be the last remaining copy. */
     @Test
     void setsAsideIncompleteCopyOfFormerVm() throws IOException {
         diskCopies.prepareForSync(spec(disk("a")), EPOCH, DiskHistory.HAS_RUN, true);
@@ -283,7 +296,7 @@ class RealDiskCopyFilesTest {
                 .containsExactlyInAnyOrder("a.raw", "mark.json", "since.json");
     }
 
-    /** An earlier Belay did not note whose they are; the next start does. */
+    /** Older releases did not record which VM owns a copy. The next start records the owner. */
     @Test
     void setsAsideCopyCreatedByOlderRelease() throws IOException {
         simulateGuestRun(73, disk("a"));
@@ -293,7 +306,10 @@ class RealDiskCopyFilesTest {
         assertThat(readByte(setAsideFile(), 0)).isEqualTo(73);
     }
 
-    /** Overlays name what is below them by its path, where another disk is soon. */
+    /**
+     * Overlays refer to their backing file by path, and the new VM's disk is about to take that
+     * path.
+     */
     @Test
     void mergesOverlaysBeforeSettingCopyAside() throws IOException {
         var spec = spec(disk("a"));
@@ -305,7 +321,10 @@ class RealDiskCopyFilesTest {
         assertThat(readByte(setAsideFile(), 0)).isEqualTo(71);
     }
 
-    /** What cannot be made whole keeps nobody waiting, and reaches into nobody's disk. */
+    /**
+     * The failed merge must not block the start, and the remaining overlays must not refer to the
+     * new VM's disk.
+     */
     @Test
     void setsCopyAsideUnmergedWhenOverlayIsMissing() throws IOException {
         var spec = spec(disk("a"), disk("b"));
@@ -323,7 +342,7 @@ class RealDiskCopyFilesTest {
         assertThat(readByte(diskCopies.paths().copyFile(VM, disk("b")), 0)).isZero();
     }
 
-    /** Nor does one fill the disk with copies that no guest has written to. */
+    /** If no guest has written to a copy, keeping it would only waste space. */
     @ParameterizedTest
     @ValueSource(longs = {0, 8})
     void discardsUnusedCopyFromFailedFirstStart(long formerVmEpoch) throws IOException {
@@ -334,7 +353,10 @@ class RealDiskCopyFilesTest {
         assertThat(dir.resolve("data/legs").toFile().list()).containsExactly("web");
     }
 
-    /** Its image would be an older state of it, and would be copied over the newest one. */
+    /**
+     * A disk recreated from its image would be outdated, and would then be synced over the latest
+     * copy.
+     */
     @Test
     void doesNotRecreateMissingDiskOfVmThatHasRun() throws IOException {
         simulateGuestRun(70, disk("a"));
@@ -345,7 +367,9 @@ class RealDiskCopyFilesTest {
         assertThat(diskCopies.paths().copyFile(VM, disk("a"))).doesNotExist();
     }
 
-    /** Whose answer was lost: its guest may have written. */
+    /**
+     * A start can succeed although its reply is lost. The guest may then have written to the disk.
+     */
     @Test
     void keepsDiskWhenFirstStartMayHaveSucceeded() throws IOException {
         simulateGuestRun(72, disk("a"));
@@ -353,12 +377,12 @@ class RealDiskCopyFilesTest {
         assertThat(readByte(diskCopies.paths().copyFile(VM, disk("a")), 0)).isEqualTo(72);
     }
 
-    /** The journal's voter may live on the same disk, and needs room. */
+    /** The copy must not fill the file system, which may also hold the Raft log. */
     @Test
     void rejectsImageThatExceedsFreeSpace() throws IOException {
         var data = dir.resolve("data.raw");
         Files.write(data, "four MiB".repeat(MIB / 2).getBytes(StandardCharsets.US_ASCII));
-        // Much smaller itself.
+        // The compressed image is much smaller than its data.
         var image = dir.resolve("image.qcow2");
         runQemuImg("convert", "-c", "-O", "qcow2", data.toString(), image.toString());
         assertThat(image.toFile().length()).isLessThan(MIB);
@@ -376,7 +400,7 @@ class RealDiskCopyFilesTest {
         }
     }
 
-    /** A size in bytes where MiB are meant is so large. */
+    /** A user who enters bytes instead of MiB gets a disk of this size. */
     @Test
     void rejectsDiskLargerThanMaximumFileSize() throws IOException {
         var image = dir.resolve("ext4.img");
@@ -406,7 +430,7 @@ class RealDiskCopyFilesTest {
         }
     }
 
-    /** ZFS has them by default; XFS can be told to, from Linux 6.12 on. */
+    /** ZFS uses large blocks by default, and XFS supports them from Linux 6.12. */
     @Test
     void supportsFileSystemWithLargeBlocks() throws IOException {
         var image = dir.resolve("large-blocks.img");
@@ -443,7 +467,6 @@ class RealDiskCopyFilesTest {
         var copyFile = diskCopies.paths().copyFile(VM, disk);
         assertThat(readByte(copyFile, 4096)).isEqualTo(67);
         assertThat(copyFile).hasSize(64 * MIB);
-        // Sparse: what the image does not hold takes no room.
         assertThat(512 * allocatedBlocks(copyFile)).isLessThan(2L * MIB);
         diskCopies.markInUse(VM);
         Files.delete(image);
@@ -458,7 +481,7 @@ class RealDiskCopyFilesTest {
     private static final DiskSpec ROOT_DISK = disk("a");
     private static final DiskSpec DATA_DISK = disk("b");
 
-    /** Its guest has run with ROOT; DATA came later. */
+    /** The history of a VM that ran with the root disk before the data disk was added. */
     private static final DiskHistory HISTORY_WITH_ADDED_DISK = DiskHistory.HAS_RUN.withDisks(List.of("b"), List.of());
 
     private int firstByte(DiskSpec disk) throws IOException {
@@ -478,12 +501,12 @@ class RealDiskCopyFilesTest {
         assertThat(firstByte(ROOT_DISK)).isEqualTo(65);
         assertThat(firstByte(DATA_DISK)).isZero();
 
-        // Not used yet: made anew, from what its image is by then.
+        // An unused disk is recreated at every start, because its image may have changed.
         writeFirstByte(DATA_DISK, 66);
         diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next(), HISTORY_WITH_ADDED_DISK);
         assertThat(firstByte(DATA_DISK)).isZero();
 
-        // A guest may have written to it, though nobody knows for certain.
+        // Once the disk is marked as in use, a guest may have written to it, so it is kept.
         diskCopies.markInUse(VM);
         writeFirstByte(DATA_DISK, 66);
         diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next().next(), HISTORY_WITH_ADDED_DISK);
@@ -491,7 +514,6 @@ class RealDiskCopyFilesTest {
         assertThat(firstByte(ROOT_DISK)).isEqualTo(65);
     }
 
-    /** One that is lost is no new one. */
     @Test
     void doesNotRecreateMissingAddedDiskAfterUse() throws IOException {
         simulateGuestRun(65, ROOT_DISK);
@@ -509,12 +531,12 @@ class RealDiskCopyFilesTest {
         diskCopies.prepareForStart(spec(largerDisk), NEXT_EPOCH, DiskHistory.HAS_RUN);
         assertThat(diskCopies.paths().copyFile(VM, largerDisk)).hasSize(3 * MIB);
         assertThat(firstByte(largerDisk)).isEqualTo(65);
-        // Never the other way round.
+        // A disk never shrinks.
         diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH.next(), DiskHistory.HAS_RUN);
         assertThat(diskCopies.paths().copyFile(VM, largerDisk)).hasSize(3 * MIB);
     }
 
-    /** It was taken away from the VM, whose second copy is made here now. */
+    /** The data disk was detached from the VM before this server became the sync target. */
     @Test
     void syncMergesLeftoverOverlaysOfDetachedDisk() throws IOException {
         diskCopies.prepareForSync(spec(ROOT_DISK, DATA_DISK), EPOCH, DiskHistory.HAS_RUN, true);
@@ -525,7 +547,10 @@ class RealDiskCopyFilesTest {
         assertThat(firstByte(DATA_DISK)).isEqualTo(71);
     }
 
-    /** The heir comes after another VM of that name, for which the disks were set aside. */
+    /**
+     * The first VM's disks are set aside when a second VM with the same name starts. A third VM
+     * then inherits them.
+     */
     @Test
     void restoresInheritedDisksThatWereSetAside() throws IOException {
         simulateGuestRun(65, ROOT_DISK);
@@ -544,12 +569,15 @@ class RealDiskCopyFilesTest {
         diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH.next(), inheritingHistory);
         assertThat(firstByte(ROOT_DISK)).isEqualTo(65);
         assertThat(readByte(dir.resolve("data/legs/web.before-e10/a.raw"), 0)).isEqualTo(66);
-        // And again: it is its own from then on.
+        // The disks now belong to the inheriting VM, so another start keeps them.
         diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH.next().next(), inheritingHistory);
         assertThat(firstByte(ROOT_DISK)).isEqualTo(65);
     }
 
-    /** Also when whoever did that died in the middle. */
+    /**
+     * The second directory name is left behind by a crash while the disks are being handed to the
+     * new VM.
+     */
     @ParameterizedTest
     @ValueSource(strings = {"web", "shop.before-e1.of-web"})
     void vmWithDifferentNameInheritsDisks(String directoryName) throws IOException {
@@ -568,7 +596,7 @@ class RealDiskCopyFilesTest {
         diskCopies.prepareForStart(spec, firstEpoch, DiskHistory.NONE.inheritingFrom(VM, orphanedDisks));
         assertThat(readByte(diskCopies.paths().copyFile(newVmName, ROOT_DISK), 0)).isEqualTo(65);
         assertThat(copiesRoot.toFile().list()).containsExactly("shop");
-        // Its own from then on, in its own epochs.
+        // The disks now belong to the new VM, and use its epochs.
         diskCopies.prepareForStart(spec, firstEpoch.next(), DiskHistory.HAS_RUN);
         diskCopies.prepareForSync(spec, firstEpoch.next().next(), DiskHistory.HAS_RUN, false);
     }
@@ -592,7 +620,7 @@ class RealDiskCopyFilesTest {
         assertThat(dir.resolve("data/legs").toFile().list()).containsExactly("web");
     }
 
-    /** It was listed before another VM began there. */
+    /** The file was listed before another VM of the same name started. */
     @Test
     void refusesToRemoveFileThatNowBelongsToAnotherVm() throws IOException {
         simulateGuestRun(65, ROOT_DISK);

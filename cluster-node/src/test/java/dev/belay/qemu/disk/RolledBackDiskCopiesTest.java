@@ -17,7 +17,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A server that was set back to an earlier state has older disks than the journal knows. */
+/**
+ * Tests a server that was restored from a backup or snapshot. Its disk copies are outdated,
+ * although the cluster may still record them as up to date.
+ */
 class RolledBackDiskCopiesTest {
     private static final VmName VM = PreviousClusterDisksTest.VM;
     private static final VmSpec SPEC = PreviousClusterDisksTest.SPEC;
@@ -55,14 +58,14 @@ class RolledBackDiskCopiesTest {
         diskCopies.prepareForStart(SPEC, new Epoch(3), DiskHistory.HAS_RUN);
     }
 
-    /** The operator may know that there are no newer ones. */
+    /** An operator can override the check if no newer copies exist. */
     @Test
     void deletingRollbackMarkerAllowsStart() throws IOException {
         Files.delete(diskCopies.paths().rollbackFile(VM));
         diskCopies.prepareForStart(SPEC, new Epoch(2), DiskHistory.HAS_RUN);
     }
 
-    /** They may have been set aside when the backup was made, and an heir took them since. */
+    /** The new VM may have inherited and modified the disks after the server's backup was taken. */
     @Test
     void inheritingVmCannotStartFromRolledBackCopies() throws IOException {
         var spec = VmSpec.of(new VmName("new-vm"), 64).withDisks(SPEC.disks());

@@ -10,7 +10,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class TpmSlotsTest {
-    /** Loses power in the middle of a write. */
+    /** A disk that simulates a power cut in the middle of a write. */
     private static final class PowerCutDisk implements TpmSlots.Disk {
         private final byte[] content = new byte[1 << 20];
         private int writesLeft = Integer.MAX_VALUE;
@@ -47,7 +47,8 @@ class TpmSlotsTest {
                 TpmSlots.save(disk, state);
                 acceptableStates.clear();
             } catch (IOException _) {
-                // The states since the last completed save are all acceptable.
+                // After an interrupted save, a load may return the last completely saved state or
+                // any later state.
             }
             acceptableStates.add(state);
             var loaded = TpmSlots.load(disk.content).orElseThrow();

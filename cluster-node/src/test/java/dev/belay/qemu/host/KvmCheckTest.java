@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A script stands in for QEMU. The topic {@code kvm} uses the real one. */
+/** Uses a script as a fake QEMU. The tests tagged {@code kvm} use the real QEMU. */
 @Timeout(120)
 class KvmCheckTest {
     @TempDir

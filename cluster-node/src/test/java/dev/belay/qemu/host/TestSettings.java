@@ -3,7 +3,10 @@ package dev.belay.qemu.host;
 import java.nio.file.Path;
 import java.time.Duration;
 
-/** Settings for tests, with all paths below one directory. The programs do not exist. */
+/**
+ * Creates QEMU settings for tests. All paths are below one directory, and the configured programs
+ * are not created.
+ */
 public final class TestSettings {
     private TestSettings() {}
 

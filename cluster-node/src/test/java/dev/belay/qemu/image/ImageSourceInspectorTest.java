@@ -15,7 +15,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A guest can write into its raw disk what makes a VMDK of other files. Here qemu-img is a script.
+ * A VMDK descriptor lists other files as its extents. A guest could write such a descriptor into
+ * its raw disk to gain access to another VM's disk. These tests use a fake qemu-img.
  */
 class ImageSourceInspectorTest {
     @TempDir

@@ -13,7 +13,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** How long a raw disk must be, by the tables at its beginning. */
+/**
+ * Tests how the minimum length of a raw disk is derived from its partition table or file system
+ * header.
+ */
 class RawContentTest {
     private static final int MIB = 1 << 20;
 
@@ -32,7 +35,7 @@ class RawContentTest {
         disk.put(offset, text.getBytes(StandardCharsets.ISO_8859_1));
     }
 
-    /** One from 1 MiB to 8 MiB. */
+    /** Adds an MBR partition from 1 MiB to 8 MiB. */
     private void addPartition(int type) {
         disk.put(446 + 4, (byte) type).putInt(446 + 8, 2048).putInt(446 + 12, 7 * 2048);
     }
@@ -49,7 +52,9 @@ class RawContentTest {
         assertThat(minLength()).isEqualTo(8 * MIB);
     }
 
-    /** Programs are there, and no table. */
+    /**
+     * A file system's boot sector stores code and text at the offset of an MBR's partition table.
+     */
     @Test
     void doesNotMistakeBootCodeForPartitionTable() throws IOException {
         addPartition(0x83);
@@ -67,7 +72,10 @@ class RawContentTest {
         assertThat(minLength()).isEqualTo(4 * MIB);
     }
 
-    /** It has partitions for sticks, too, and those may be larger. */
+    /**
+     * A hybrid ISO has a partition table so that it can boot from USB. Its partitions may extend
+     * beyond the end of the image.
+     */
     @Test
     void usesVolumeSizeOfIso() throws IOException {
         addPartition(0x17);

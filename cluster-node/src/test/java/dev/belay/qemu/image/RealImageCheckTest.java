@@ -32,7 +32,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Images as people have them, with the real qemu-img. */
+/** Checks typical user-supplied images with the real qemu-img. */
 @Tag("guests")
 class RealImageCheckTest {
     private static final int DATA_BYTES = 2 << 20;
@@ -71,7 +71,6 @@ class RealImageCheckTest {
         return imageCheck.isoProblem("cd", file.toString()).orElse("");
     }
 
-    /** What becomes of an image when nobody gives its format. */
     @ParameterizedTest
     @CsvSource({
         "qcow2, cloud.img,   EPHEMERAL, qcow2",
@@ -95,7 +94,10 @@ class RealImageCheckTest {
         }
     }
 
-    /** It could be any file of the server, named by a guest in a disk that became an image. */
+    /**
+     * A guest could write a qcow2 header into its raw disk. If Belay trusted that header, the guest
+     * could read any file on the server as its backing file.
+     */
     @Test
     void requiresExplicitFormatForImageWithBackingFile() {
         var base = createImage("base.raw", "-f", "raw");
@@ -132,7 +134,7 @@ class RealImageCheckTest {
                 .contains("2 MiB, but sizeMiB is 1");
     }
 
-    /** As a download that broke off leaves it, or a copy that is under way. */
+    /** Simulates an interrupted download, or a copy that is still in progress. */
     @ParameterizedTest
     @ValueSource(strings = {"", "-c", "-o compat=0.10", "-o cluster_size=512,refcount_bits=64"})
     void detectsTruncatedImage(String options) throws IOException {
@@ -167,12 +169,14 @@ class RealImageCheckTest {
         assertThat(imageCheck.newDiskProblem(disk(DiskKind.MIRRORED, image, "qcow2", 0), image)).isEmpty();
     }
 
-    /** Of what is written meanwhile, a part would be in the new disk. */
+    /**
+     * A copy would be inconsistent, because it would contain only some of the concurrent writes.
+     */
     @Test
     void refusesToCopyImageThatIsBeingWritten() throws IOException {
         var image = createImage("busy.qcow2", "-f", "qcow2");
         try (var file = FileChannel.open(Path.of(image), StandardOpenOption.READ);
-                // By this byte QEMU tells others that it writes to a file.
+                // QEMU locks this byte to signal that it has the file open for writing.
                 var _ = file.lock(101, 1, true)) {
             assertThat(imageCheck.newDiskProblem(disk(DiskKind.MIRRORED, image, "qcow2", 0), image))
                     .hasValueSatisfying(reason -> assertThat(reason).contains("is in use"));
@@ -203,7 +207,7 @@ class RealImageCheckTest {
         return new DiskSpec("root", kind, Optional.of(file), format, sizeMiB);
     }
 
-    /** One of 2 MiB. */
+    /** Creates an image of 2 MiB. */
     private String createImage(String name, String... args) {
         var file = dir.resolve(name).toString();
         var command = new ArrayList<>(List.of("create", "-q"));

@@ -9,7 +9,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ForwardRulesTest {
-    /** As Docker leaves it, when it runs on a machine with VMs. */
+    /** Evaluates Docker's default rule set with an additional rule. */
     private static List<String> blockingTablesWithDocker(String rule) {
         return ForwardRules.findBlockingTables(
                 """

@@ -10,11 +10,14 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** In a network of its own. Needs root. {@code ServerDrillTest} shows the same in a lab. */
+/**
+ * Runs in a separate network namespace, and requires root. {@code ServerDrillTest} covers the same
+ * behavior end to end.
+ */
 @Tag("network")
 @Timeout(300)
 class KernelIsolationTest {
-    /** Whether a connection to a port without a server is refused, or gets no answer. */
+    /** Prints whether a connection to a closed port is refused or times out. */
     private static final String PROBE_COMMAND =
             "timeout 1 bash -c 'exec 3<>/dev/tcp/%s/9' 2>/dev/null; [ $? = 124 ] && echo silent || echo refused\n";
 

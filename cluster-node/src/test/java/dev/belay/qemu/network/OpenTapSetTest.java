@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Against this machine's kernel, with nft as the witness. Needs root. */
+/** Runs against this machine's kernel, and verifies the results with {@code nft}. Requires root. */
 @Tag("network")
 @Timeout(300)
 class OpenTapSetTest {

@@ -13,7 +13,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** On this machine's kernel. Needs root. */
+/**
+ * Tests the kernel filter that drops a guest's traffic unless a lease grant has opened its tap
+ * device. These tests use the real kernel and require root.
+ */
 @Tag("network")
 @Timeout(300)
 @Tag("smoke")
@@ -52,7 +55,10 @@ class PacketFilterTest {
         assertThat(tryOpen()).isTrue();
     }
 
-    /** A half of a pair that lost the other: to pause it must not give it its output back. */
+    /**
+     * A lockstep instance is muted when it loses its peer. A pause of the host then closes all taps
+     * until the next lease grant, and that grant must not undo the muting.
+     */
     @Test
     void mutedTapStaysClosedAfterHostPauseAndNewGrant() {
         filter.mute(TAPS);

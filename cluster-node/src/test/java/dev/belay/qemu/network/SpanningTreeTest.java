@@ -9,7 +9,6 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The kernel's files about a bridge, as it writes them. */
 class SpanningTreeTest {
     @TempDir
     @SuppressWarnings("NullAway.Init")

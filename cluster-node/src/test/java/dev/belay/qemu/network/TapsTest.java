@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** On this machine's kernel. Needs root. */
+/** Runs against this machine's kernel, and requires root. */
 @Tag("network")
 @Timeout(300)
 class TapsTest {
@@ -51,7 +51,10 @@ class TapsTest {
         }
     }
 
-    /** A bridge takes the lowest address of its ports, and the server's own connections need it. */
+    /**
+     * A bridge takes the lowest MAC address of its ports, and a change would disrupt the server's
+     * own connections.
+     */
     @Test
     void attachingOrDetachingTapKeepsBridgeMacAddress() throws IOException {
         var nic = "blytest-nic";
@@ -114,7 +117,10 @@ class TapsTest {
                 .contains(BRIDGE + " no longer exists");
     }
 
-    /** Or the smallest of its ports would hold a bridge down. */
+    /**
+     * A bridge uses the smallest MTU of its ports. Lowering the tap's MTU would therefore prevent
+     * the bridge's MTU from rising again.
+     */
     @Test
     void repairRaisesTapMtuButNeverLowersIt() throws IOException {
         Taps.attach(TAP, BRIDGE);

@@ -6,6 +6,10 @@ import dev.belay.decision.replica.CheckpointDelayPolicy.Sample;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
+/**
+ * A checkpoint pauses the guest to copy its state to the secondary server. Checkpoints are
+ * periodic, so an early checkpoint indicates that the output of the two instances has diverged.
+ */
 class CheckpointTrackerTest {
     private static final long NANOS_PER_MILLI = 1_000_000;
 
@@ -48,7 +52,6 @@ class CheckpointTrackerTest {
         assertThat(tracker.sampleSince(2000 * NANOS_PER_MILLI)).isEqualTo(new Sample(0, 0, Duration.ZERO));
     }
 
-    /** While one goes on, the next is not due. */
     @Test
     void lateCheckpointIsOverdueUntilItStarts() {
         simulateCheckpoint(1000, 20);
@@ -58,7 +61,6 @@ class CheckpointTrackerTest {
         assertThat(tracker.isOverdue(9000 * NANOS_PER_MILLI)).isFalse();
     }
 
-    /** A guest that runs again although we did not hear it stop. */
     @Test
     void resumeWithoutStopIsNotCounted() {
         tracker.onEvent("RESUME", 5 * NANOS_PER_MILLI);

@@ -14,7 +14,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** How a primary hears what its other server's copy of a disk holds. */
+/**
+ * Tests the file that two servers use to compare their copies of a disk. One server writes a
+ * request into the file, and the other server responds with checksums.
+ */
 class ChecksumExchangeFileTest {
     private static final int DISK_BYTES = 1 << 20;
 
@@ -65,7 +68,10 @@ class ChecksumExchangeFileTest {
         }
     }
 
-    /** What was read before the question may have been written over since. */
+    /**
+     * An old response is unusable, because the disk may have changed since its checksums were
+     * computed.
+     */
     @Test
     void rejectsResponseToEarlierRequest() throws IOException {
         try (var file = ChecksumExchangeFile.create(path(), DISK_BYTES)) {

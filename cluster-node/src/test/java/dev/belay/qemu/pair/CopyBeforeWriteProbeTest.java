@@ -18,7 +18,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** With QEMU's own copy-before-write, which hides such an error. Needs the BELAY_* variables. */
+/**
+ * During a backup, QEMU copies each old block before the guest overwrites it. The backup job does
+ * not report when such a copy fails, so {@link CopyBeforeWriteProbe} must detect it. This test
+ * needs the BELAY_* environment variables.
+ */
 @Tag("lockstep")
 class CopyBeforeWriteProbeTest {
     private static final int MIB = 1 << 20;
@@ -41,7 +45,7 @@ class CopyBeforeWriteProbeTest {
             addErrorInjector(qmp, injectError);
             addThrottle(qmp);
             qmp.run("blockdev-backup", backupJobArgs());
-            // What is there has to be copied first, long before its turn.
+            // This write forces a copy of the old block long before the job reaches it.
             write(qmp, "cbw-filter", OFFSET_NEAR_END);
             await().atMost(TIMEOUT)
                     .until(() -> job(qmp).path("status").asText().equals("pending"));
@@ -62,7 +66,8 @@ class CopyBeforeWriteProbeTest {
                         .put("on-cbw-error", "break-snapshot")
                         .put("auto-finalize", false)
                         .put("auto-dismiss", false);
-        // With more workers the copy would have begun with all of so small a disk at once.
+        // Use one worker, so that the job reaches the end of the disk only after the test has
+        // written there.
         args.putObject("x-perf").put("max-workers", 1);
         return args;
     }
@@ -93,7 +98,7 @@ class CopyBeforeWriteProbeTest {
         qmp.run("blockdev-add", blkdebugOptions);
     }
 
-    /** Or the copy would be over before anything is written. */
+    /** Slows down the job, which would otherwise finish before the test writes anything. */
     private static void addThrottle(PairQmp qmp) {
         var group = QmpClient.arguments().put("qom-type", "throttle-group").put("id", "slow");
         group.putObject("limits").put("bps-write", DISK_BYTES / 2);

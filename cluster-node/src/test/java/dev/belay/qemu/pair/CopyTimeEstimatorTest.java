@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
-/** How long a copy is said to take. */
 class CopyTimeEstimatorTest {
     private static final long MIB = 1 << 20;
 
@@ -13,7 +12,7 @@ class CopyTimeEstimatorTest {
     private Duration now = Duration.ofHours(5);
     private long copiedBytes;
 
-    /** For so many seconds, and told all the time. */
+    /** Advances the copy at a constant rate, and reports its progress every 100 ms. */
     private void simulateCopy(int seconds, long mibPerSecond, long totalMib) {
         for (int i = 0; i < 10 * seconds; i++) {
             estimator.recordProgress(copiedBytes, totalMib * MIB - copiedBytes, now);
@@ -31,7 +30,10 @@ class CopyTimeEstimatorTest {
         assertThat(estimator.remainingTime()).contains(Duration.ofSeconds(96));
     }
 
-    /** What is empty is copied in no time, and then come the bytes. */
+    /**
+     * The rate can change sharply, because empty regions of a disk are copied much faster than
+     * data.
+     */
     @Test
     void estimateUsesOnlyRecentRate() {
         simulateCopy(10, 1_000, 20_000);

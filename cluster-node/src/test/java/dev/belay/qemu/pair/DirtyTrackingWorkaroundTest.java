@@ -16,7 +16,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** On a real QEMU that runs its firmware. Needs the BELAY_* variables. */
+/**
+ * Tests {@link DirtyTrackingWorkaround} on a real QEMU without a guest OS. This test needs the
+ * BELAY_* environment variables.
+ */
 @Tag("lockstep")
 class DirtyTrackingWorkaroundTest {
     private static final Pattern TLB_FLUSHES =
@@ -33,7 +36,7 @@ class DirtyTrackingWorkaroundTest {
             throws IOException {
         try (var qemu = new BareQemu(dir, "-machine", machine + ",accel=tcg", "-smp", "2")) {
             var qmp = qemu.qmp();
-            // Its firmware has found its devices, and mapped its own memory.
+            // Wait until the firmware has probed the devices and mapped its memory.
             await().atMost(TIMEOUT).until(() -> tlbFlushCount(qmp) > 1000);
             qmp.run("stop");
             var initialRegisters = chipsetRegisters(qmp);
@@ -43,7 +46,8 @@ class DirtyTrackingWorkaroundTest {
             workaround.detectEmulation();
             workaround.rearmTracking();
 
-            // Each change of the map, there and back, is heard by both processors.
+            // The workaround changes the memory map and then restores it. Each step flushes the
+            // TLBs of both CPUs.
             assertThat(tlbFlushCount(qmp)).isGreaterThanOrEqualTo(initialFlushes + 4);
             assertThat(chipsetRegisters(qmp)).isEqualTo(initialRegisters);
             assertThat(qmp.run("query-status").path("status").asText()).isEqualTo("paused");
@@ -57,7 +61,10 @@ class DirtyTrackingWorkaroundTest {
                 .sum();
     }
 
-    /** What is selected, and the registers that map windows of both chipsets. */
+    /**
+     * Returns the PCI configuration address register, followed by the PAM registers of both chipset
+     * types. The PAM registers control how the BIOS area is mapped.
+     */
     private static List<String> chipsetRegisters(PairQmp qmp) {
         var selectedAddress = runMonitorCommand(qmp, "i /w 0xcf8");
         var pamRegisters =

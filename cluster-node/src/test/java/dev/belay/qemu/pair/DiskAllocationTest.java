@@ -9,7 +9,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** How far the copy of a disk is that is nearly all hole. */
+/** Tests the progress calculation for copying a very sparse disk. */
 class DiskAllocationTest {
     private static final long MIB = 1 << 20;
     private static final long GIB = 1 << 30;
@@ -44,7 +44,7 @@ class DiskAllocationTest {
         assertThat(sparseDisk(4 * GIB).totalBytes()).isZero();
     }
 
-    /** Two MiB in 2 TiB, of which one is copied after four seconds. */
+    /** A 2 TiB disk holds 2 MiB of data, half of which is copied in four seconds. */
     @Test
     void remainingTimeExcludesHoles() throws IOException {
         var allocation = sparseDisk(2048 * GIB, 0, 1024 * GIB);

@@ -7,12 +7,20 @@ import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests how a guest's outgoing IPv6 frames are held back until its state has been replicated. After
+ * the frames, the node sends QEMU a marker packet called a ticket. QEMU forwards the ticket to the
+ * tap device at the next replication checkpoint, and the ticket's arrival releases the frames.
+ */
 class HeldFramesTest {
     private static final int VNET_HEADER_BYTES = 12;
 
     private final HeldFrames heldFrames = new HeldFrames(1);
 
-    /** What the packet socket reads when QEMU has passed a message to the tap. */
+    /**
+     * Converts a message for QEMU into the packet that appears on the tap device when QEMU forwards
+     * the message.
+     */
     private static byte[] asSeenAtTap(ByteBuffer message, int headerBytes) {
         var packet = new byte[HeldFrames.SOCKET_HEADER_BYTES + message.limit() - 8 - headerBytes];
         message.get(

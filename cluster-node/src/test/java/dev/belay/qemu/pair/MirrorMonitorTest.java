@@ -17,14 +17,17 @@ import java.util.function.LongPredicate;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
+/** Tests how a server detects the loss of the remote storage daemon that mirrors a VM's disks. */
 @Timeout(300)
 class MirrorMonitorTest {
     private static final Duration SHORT_TIMEOUT = Duration.ofMillis(400);
 
-    /** Each try has a quarter of it, which is enough for an answer on a busy machine, too. */
+    /**
+     * Each connection attempt gets a quarter of this timeout, which is enough for a reply even on a
+     * busy machine.
+     */
     private static final Duration LONG_TIMEOUT = Duration.ofSeconds(2);
 
-    /** What a storage daemon does with each connection. */
     private interface FakeDaemon {
         void handle(Socket connection, int attempt) throws IOException;
     }
@@ -34,7 +37,10 @@ class MirrorMonitorTest {
         connection.close();
     }
 
-    /** Why it was told to be lost. */
+    /**
+     * Runs the monitor against the fake daemon, and returns the reported reasons for the mirror's
+     * loss.
+     */
     private static List<String> monitorUntilLost(FakeDaemon daemon, AtomicInteger attempts) throws IOException {
         return monitorUntilLost(SHORT_TIMEOUT, daemon, attempts);
     }
@@ -51,14 +57,16 @@ class MirrorMonitorTest {
                                 daemon.handle(connection, attempts.incrementAndGet());
                             }
                         } catch (IOException e) {
-                            // It is closed.
+                            // The server socket was closed.
                         }
                     });
             return monitorUntilLost(timeout, server.getLocalPort(), _ -> true);
         }
     }
 
-    /** A connection may be there a moment before the daemon has counted it. */
+    /**
+     * Polls the count, because a connection can be established before the daemon has counted it.
+     */
     private static void awaitAttempts(AtomicInteger attempts, int expected) {
         await().atMost(Duration.ofSeconds(60))
                 .untilAsserted(() -> assertThat(attempts).hasValue(expected));
@@ -78,7 +86,7 @@ class MirrorMonitorTest {
     @Test
     void refusedConnectionIsReportedImmediately() throws IOException {
         try (var boundSocket = new Socket()) {
-            // Nobody listens there.
+            // Reserve a port without listening on it.
             boundSocket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
 
             assertThat(monitorUntilLost(boundSocket.getLocalPort()))
@@ -96,7 +104,10 @@ class MirrorMonitorTest {
         awaitAttempts(attempts, 4);
     }
 
-    /** It may be this server that nobody hears. */
+    /**
+     * If this server cannot reach the cluster's majority either, its own network may be at fault
+     * rather than the mirror.
+     */
     @Test
     void lossIsNotReportedWithoutQuorumContact() throws IOException {
         try (var silentServer = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
@@ -108,7 +119,6 @@ class MirrorMonitorTest {
         }
     }
 
-    /** A greeting in between, and all is well again. */
     @Test
     void successfulAttemptResetsFailureCount() throws IOException {
         var attempts = new AtomicInteger();
@@ -125,7 +135,10 @@ class MirrorMonitorTest {
         awaitAttempts(attempts, 8);
     }
 
-    /** A link that flaps, say: the silence that is borne is not used up in a moment. */
+    /**
+     * Attempts that fail instantly, as on a flapping link, must still be spread over the whole
+     * timeout.
+     */
     @Test
     void immediateFailuresDoNotShortenTimeout() throws IOException {
         var attempts = new AtomicInteger();

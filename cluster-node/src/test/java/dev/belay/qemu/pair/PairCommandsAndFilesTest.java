@@ -38,7 +38,13 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a pair's files and command lines say. */
+/**
+ * Tests the QEMU command lines and the files of a pair, which is a VM's primary and secondary
+ * instance. No QEMU is started.
+ *
+ * <p>The secondary keeps its latest writes in overlay files. When it takes over, it marks its disks
+ * as "overlaid" until it has merged those files.
+ */
 class PairCommandsAndFilesTest {
     private static final DiskSpec ROOT_DISK =
             new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 1);
@@ -256,11 +262,12 @@ class PairCommandsAndFilesTest {
         assertThat(diskCopies.markOverlaid(vm, epoch, List.of("root", "data")))
                 .containsExactlyInAnyOrder("root", "data");
         diskCopies.markMerged(vm, epoch, dataDisk);
-        // The takeover is repeated, by a later process of the node.
+        // A restarted node repeats the takeover.
         var afterRestart = new DiskCopyFiles(settings(dir, dir));
         assertThat(afterRestart.markOverlaid(vm, epoch, List.of("root"))).containsExactly("root");
         assertThat(afterRestart.markOverlaid(vm, epoch, List.of())).containsExactly("root");
-        // The other's are not even looked for: the guest has written over what they held.
+        // Only the root disk's overlays are required, because the data disk's overlays have already
+        // been merged.
         assertThatThrownBy(() -> afterRestart.prepareForStart(spec(ROOT_DISK, dataDisk), epoch, DiskHistory.HAS_RUN))
                 .hasMessageContaining("root.active");
     }

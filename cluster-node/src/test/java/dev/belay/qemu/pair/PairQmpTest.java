@@ -18,7 +18,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a pair says to QEMU, with QEMU's answers played. */
+/** Tests {@link PairQmp} against a scripted QMP server. */
 class PairQmpTest {
     private static final RunRight RUN_RIGHT =
             new RunRight(
@@ -31,7 +31,10 @@ class PairQmpTest {
     @SuppressWarnings("NullAway.Init")
     private Path dir;
 
-    /** A raise that broke could not be undone when QEMU closed one of its connections itself. */
+    /**
+     * QEMU's "yank" command forcibly closes a list of connections. It fails if QEMU has closed any
+     * of them since they were listed.
+     */
     @Test
     void yankRetriesWhenConnectionClosesConcurrently() throws Exception {
         var script =

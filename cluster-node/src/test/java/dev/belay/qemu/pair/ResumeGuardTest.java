@@ -29,7 +29,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Migrates an empty machine on the QEMU of each tested libvirt, and on Belay's newer one. */
+/**
+ * Tests {@link ResumeGuard}, which keeps an administrator from resuming a guest on either side of a
+ * live migration. Each test migrates a VM without devices. It runs once with Belay's own QEMU, and
+ * once with the QEMU that comes with each tested libvirt version.
+ */
 @Tag("libvirt")
 class ResumeGuardTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
@@ -53,7 +57,7 @@ class ResumeGuardTest {
         var uri = "unix:" + dir.resolve("migration");
         target.setMigrationCapabilities(true, "return-path");
         target.run("migrate-incoming", QmpClient.arguments().put("uri", uri));
-        // QEMU 7.2 refuses this, and later versions save it.
+        // QEMU 7.2 rejects this command, whereas later versions defer it until the migration ends.
         target.tryRun("cont", QmpClient.arguments(), TIMEOUT);
         await().atMost(TIMEOUT)
                 .untilAsserted(() ->
@@ -84,7 +88,8 @@ class ResumeGuardTest {
                     var stream =
                             new Scanner(connection.getInputStream(), StandardCharsets.ISO_8859_1)) {
                 connection.setSoTimeout((int) TIMEOUT.toMillis());
-                // The stream ends with a description of the devices.
+                // Read almost the whole migration stream before disconnecting. "page_size" appears
+                // in the stream's final section.
                 assertThat(stream.findWithinHorizon("page_size", 0)).isNotNull();
             }
         }

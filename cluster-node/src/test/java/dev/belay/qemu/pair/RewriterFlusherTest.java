@@ -20,7 +20,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** On a real QEMU, whose card has a rewriter, and behind that a way out. Needs root. */
+/**
+ * QEMU's {@code filter-rewriter} queues TCP segments that arrive while the guest is paused, and
+ * releases them only when another segment arrives. This test checks on a real QEMU that {@link
+ * RewriterFlusher} triggers that release. It needs root.
+ */
 @Tag("lockstep")
 @Timeout(300)
 class RewriterFlusherTest {
@@ -66,7 +70,6 @@ class RewriterFlusherTest {
         }
     }
 
-    /** By QEMU, from the tap. */
     private boolean hasQemuReadFromTap() throws IOException {
         var counterFile = Path.of("/sys/class/net", TAP, "statistics", "tx_packets");
         return Long.parseLong(Files.readString(counterFile).strip()) > 0;
@@ -80,7 +83,7 @@ class RewriterFlusherTest {
                 "pc,accel=tcg",
                 "-netdev",
                 "tap,id=hn0,script=no,downscript=no,ifname=" + TAP,
-                // One that takes what comes before its guest has a driver for it.
+                // This NIC model accepts frames even before the guest has loaded a driver.
                 "-device",
                 "rtl8139,netdev=hn0,romfile=",
                 "-chardev",

@@ -63,7 +63,7 @@ class QmpClientTest {
         return Await.result(QmpClient.connect(dir.resolve("qmp"), TIMEOUT, listener, QmpRecorder.NONE));
     }
 
-    /** Real dialogues: QEMU 11.1.3 and its storage daemon. */
+    /** The sessions were recorded with QEMU 11.1.3 and its storage daemon. */
     @ParameterizedTest
     @ValueSource(strings = {"start", "panic", "poweroff", "storage", "storage-locked"})
     void handlesRecordedSession(String name) throws Exception {
@@ -86,7 +86,8 @@ class QmpClientTest {
                     replies.add(
                             client.execute(step.at("/sent/execute").asText(), arguments, TIMEOUT)
                                     .toCompletableFuture());
-                    // Some were refused, as recorded.
+                    // Wait for the reply but ignore its outcome, because some recorded replies are
+                    // errors.
                     replies.getLast().handle((_, _) -> true).get(20, TimeUnit.SECONDS);
                 }
             }
@@ -232,7 +233,8 @@ class QmpClientTest {
                     .isInstanceOf(QmpException.class)
                     .hasMessageContaining("is hung");
         }
-        // It may only be paused: nobody has lost anything.
+        // A QEMU that sends no greeting may just be paused, so the client must not report a lost
+        // connection.
         assertThat(listener.closeReasons).isEmpty();
     }
 

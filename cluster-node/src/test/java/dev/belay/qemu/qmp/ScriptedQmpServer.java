@@ -13,7 +13,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** Plays a recorded QMP dialogue's other side: says what QEMU said, and hears what we said. */
+/**
+ * A fake QEMU that replays a recorded QMP session, and verifies that the client sends the recorded
+ * commands.
+ */
 public final class ScriptedQmpServer implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -21,8 +24,10 @@ public final class ScriptedQmpServer implements AutoCloseable {
     private final CompletableFuture<Void> completion = new CompletableFuture<>();
 
     /**
-     * @param script lines as {@link QmpRecorder#toFile} records them; a line {@code {"raw":"…"}} is said
-     *     as it stands, {@code {"silence":true}} keeps the connection open without a word
+     * Starts the server.
+     * @param script lines in the format of {@link QmpRecorder#toFile}, where "sent" and "received"
+     * are from the client's point of view. In addition, {@code {"raw":"…"}} sends text verbatim,
+     * and {@code {"silence":true}} keeps the connection open without sending anything.
      */
     public ScriptedQmpServer(Path socket, List<String> script) throws IOException {
         server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
@@ -30,7 +35,10 @@ public final class ScriptedQmpServer implements AutoCloseable {
         Thread.ofVirtual().start(() -> replay(script));
     }
 
-    /** Fails when we said other things than recorded. */
+    /**
+     * Returns a future that completes at the end of the script, or fails if the client deviates
+     * from the script.
+     */
     public CompletableFuture<Void> completion() {
         return completion;
     }

@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** The medium for cloud-init, read as a system reads any. */
+/** Reads the cloud-init seed as an ordinary ISO 9660 image, as a guest would. */
 class CloudInitSeedIsoTest {
     private static final int BLOCK_BYTES = 2048;
     private static final int VOLUME_DESCRIPTOR_OFFSET = 16 * BLOCK_BYTES;
@@ -79,7 +79,10 @@ class CloudInitSeedIsoTest {
         assertThat(readFiles(buildIso(cloudInit)).get("META-DATA.;1")).contains("\"local-hostname\":\"web\"");
     }
 
-    /** Otherwise cloud-init would begin anew on disks that are full of data. */
+    /**
+     * With a new instance ID, cloud-init would repeat its first-boot setup on the disks of an
+     * earlier VM.
+     */
     @Test
     void keepsOriginalInstanceIdWhenDisksAreInherited() {
         var cloudInit =

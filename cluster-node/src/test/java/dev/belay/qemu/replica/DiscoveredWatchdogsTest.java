@@ -27,6 +27,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
+/**
+ * A restarted node must forward lease grants to the watchdogs of running VMs before it has
+ * reattached to those VMs.
+ */
 @Timeout(120)
 class DiscoveredWatchdogsTest {
     private static final RunRight RUN_RIGHT =
@@ -52,7 +56,10 @@ class DiscoveredWatchdogsTest {
         }
     }
 
-    /** The manifest names no process, so reattaching cannot be what sends the grant. */
+    /**
+     * The manifest lists no process to reattach to, so only {@link DiscoveredWatchdogs} can have
+     * sent the grant.
+     */
     @Test
     void restartedNodeSendsGrantBeforeReattaching(@TempDir Path dir) throws IOException {
         var settings = TestSettings.in(dir).build();

@@ -23,7 +23,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Its disk fails after its pair has let it go on, and before the pair is over. */
+/**
+ * While a VM is paired with a second server, the {@link PairListener} handles its disk errors. An
+ * error must not be lost if it occurs while that pairing is being shut down.
+ */
 @Timeout(300)
 class DiskErrorDuringPairShutdownTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
@@ -72,7 +75,10 @@ class DiskErrorDuringPairShutdownTest {
         }
     }
 
-    /** Takes whatever comes, and is about to be over. */
+    /**
+     * Reports every I/O error as handled but does nothing, as the real listener does while it shuts
+     * down.
+     */
     private static final class ClosingPairListener implements PairListener {
         private final CountDownLatch ioErrorReceived = new CountDownLatch(1);
 

@@ -19,13 +19,13 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Answers at a socket as a guest agent does, and notes what it is told. */
+/** A fake QEMU guest agent that listens on a Unix socket and records the commands it receives. */
 final class FakeGuestAgent implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     final List<String> commands = new CopyOnWriteArrayList<>();
 
-    /** The times that its clock was set to. */
+    /** The times to which the guest's clock was set. */
     final List<Instant> clockUpdates = new CopyOnWriteArrayList<>();
 
     volatile boolean isFrozen;
@@ -33,12 +33,11 @@ final class FakeGuestAgent implements AutoCloseable {
     volatile boolean refusesToThaw;
     volatile boolean refusesToSetTime;
 
-    /** Runs just before it answers that it has set the clock. */
+    /** Runs just before the reply to a successful {@code guest-set-time}. */
     volatile Runnable onSetTime = () -> {};
 
     volatile Runnable onFreeze = () -> {};
 
-    /** What its clock shows. */
     volatile Instant guestTime = Instant.EPOCH;
 
     private final ServerSocketChannel socket;

@@ -15,7 +15,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** When a guest's clock is set, and when people are told that it is not. Its agent is played. */
+/**
+ * A guest's clock falls behind while the VM is paused. These tests use a fake guest agent to verify
+ * that the clock is corrected, or else that its lag is reported.
+ */
 @Timeout(300)
 @SuppressWarnings("NullAway.Init")
 class GuestClockTest {
@@ -44,7 +47,10 @@ class GuestClockTest {
         dummyProcess.destroyForcibly();
     }
 
-    /** Nobody knows how long a guest stood on its way here. */
+    /**
+     * The initial update is needed because the guest may have been paused on another server for an
+     * unknown time.
+     */
     @Test
     void setsClockInitiallyAndAfterShortPausesAccumulate() {
         var before = Instant.now();
@@ -68,7 +74,7 @@ class GuestClockTest {
         clock.start();
 
         awaitUntil(() -> agent.commands.contains("guest-get-time"));
-        // A second talk shows that the first one is over.
+        // A second query proves that the first attempt has finished.
         simulatePause(Duration.ofSeconds(1));
         awaitUntil(() -> commandCount("guest-get-time") == 2);
         assertThat(agent.clockUpdates).isEmpty();

@@ -100,7 +100,10 @@ class GuestCrashDetectorTest {
         assertThat(detector.problem().orElseThrow()).endsWith("Kernel panic - not syncing: red back x");
     }
 
-    /** Or the journal would have its end and its beginning every few minutes. */
+    /**
+     * A problem that cleared between reboots would add two events to the cluster log every few
+     * minutes.
+     */
     @Test
     void reportsSlowRebootLoopAsOneContinuousProblem() {
         var interval = Duration.ofSeconds(90);
@@ -122,7 +125,7 @@ class GuestCrashDetectorTest {
         assertThat(detector.problem()).isEmpty();
     }
 
-    /** Or each restart would be an event. */
+    /** Each change to the text would add an event to the cluster log. */
     @Test
     void keepsProblemTextStableDuringRebootLoop() throws IOException {
         simulateResets(GuestCrashDetector.MIN_RESETS_IN_LOOP);
@@ -134,6 +137,10 @@ class GuestCrashDetectorTest {
         assertThat(detector.problem()).isEqualTo(firstReport);
     }
 
+    /**
+     * A lockstep checkpoint overwrites the secondary's state, so its earlier crashes no longer
+     * apply.
+     */
     @Test
     void clearDiscardsEarlierPanicsAndResets() throws IOException {
         appendToConsole(PANIC);

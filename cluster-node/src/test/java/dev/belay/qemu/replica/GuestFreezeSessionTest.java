@@ -16,7 +16,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Whatever becomes of who froze them, a guest's file systems are thawed. Its agent is played. */
+/**
+ * Uses a fake guest agent to verify that a guest's file systems are always thawed, even if the
+ * caller that froze them fails.
+ */
 @Timeout(300)
 class GuestFreezeSessionTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -68,7 +71,7 @@ class GuestFreezeSessionTest {
         awaitThawed();
     }
 
-    /** Whoever froze them hangs, or the network between is cut. */
+    /** The caller may hang or lose its connection, and then never closes the session. */
     @Test
     void thawsAfterMaximumFreezeDuration() throws IOException {
         var session = GuestFreezeSession.begin(replica, LONG_TIMEOUT, Duration.ofMillis(1));
@@ -78,7 +81,7 @@ class GuestFreezeSessionTest {
         awaitThawed();
     }
 
-    /** Windows may take longer to freeze than it is then kept frozen. */
+    /** On Windows, the freeze command alone may take longer than the maximum freeze duration. */
     @Test
     void measuresFreezeDurationFromAgentReply() throws IOException {
         var maxFreezeDuration = Duration.ofMillis(200);
@@ -94,7 +97,7 @@ class GuestFreezeSessionTest {
         assertThat(System.nanoTime() - repliedAtNanos.get()).isGreaterThanOrEqualTo(maxFreezeDuration.toNanos());
     }
 
-    /** Some of them may be frozen all the same. */
+    /** A failed freeze may leave some file systems frozen. */
     @Test
     void thawsWhenAgentRefusesToFreeze() {
         agent.refusesToFreeze = true;
@@ -107,7 +110,7 @@ class GuestFreezeSessionTest {
                 .until(() -> agent.commands.contains("guest-fsfreeze-thaw"));
     }
 
-    /** On some systems the agent may do neither. */
+    /** Some guests disable both commands. */
     @Test
     void stopsRetryingWhenAgentRefusesFreezeAndThaw() {
         agent.refusesToFreeze = true;
@@ -119,7 +122,10 @@ class GuestFreezeSessionTest {
         Awaitility.await().atMost(TIMEOUT).until(() -> !replica.isFreezeInProgress());
     }
 
-    /** Or the guest has come from another server meanwhile. */
+    /**
+     * {@link GuestClock} checks for frozen file systems when it starts. This also covers a guest
+     * that was frozen on another server.
+     */
     @Test
     void thawsGuestLeftFrozenByPreviousNodeProcess() {
         agent.isFrozen = true;

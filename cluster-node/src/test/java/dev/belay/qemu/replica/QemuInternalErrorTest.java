@@ -27,8 +27,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A guest that QEMU cannot run on. Only KVM gets that far while a guest runs: what QEMU says then
- * is played here, by a process that does nothing else.
+ * Tests a QEMU in the {@code internal-error} state, from which the guest cannot resume. A running
+ * guest reaches that state only under KVM, so the tests simulate it.
  */
 @Timeout(300)
 class QemuInternalErrorTest {
@@ -58,7 +58,7 @@ class QemuInternalErrorTest {
 
     @Test
     void killsReplicaWhenQemuStopsWithInternalError() throws Exception {
-        // First it stands still as it was told to.
+        // The first STOP is a normal pause, which must not kill the replica.
         var script =
                 qmpScript(
                         statusQuery(2),
@@ -78,7 +78,10 @@ class QemuInternalErrorTest {
         }
     }
 
-    /** It gets there as the target of a migration, from a state that says so. */
+    /**
+     * Forces a real QEMU into that state by patching the run state in a migration stream and
+     * loading the stream.
+     */
     @Test
     @Tag("failover")
     void reattachKillsReplicaThatIsInInternalErrorState() throws Exception {
@@ -101,7 +104,10 @@ class QemuInternalErrorTest {
         }
     }
 
-    /** After the section's name, its instance and its version come length and text. */
+    /**
+     * Patches the "globalstate" section, whose layout is: name, instance ID, version, run state
+     * length, run state.
+     */
     private static void setRunStateToInternalError(Path stateFile) throws IOException {
         var bytes = Files.readAllBytes(stateFile);
         var section = "globalstate";

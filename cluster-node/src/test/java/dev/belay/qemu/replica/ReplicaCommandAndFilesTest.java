@@ -35,7 +35,10 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a replica's files and command lines say. */
+/**
+ * Tests the QEMU command line, manifest and status files of a replica (a VM's process on one
+ * server). QEMU is not run.
+ */
 class ReplicaCommandAndFilesTest {
     private static final DiskSpec SCRATCH_DISK =
             new DiskSpec("scratch", DiskKind.EPHEMERAL, Optional.empty(), "qcow2", 64);
@@ -169,7 +172,9 @@ class ReplicaCommandAndFilesTest {
         assertThat(QemuInstallation.machineForFirmware("pc-q35-11.0", Firmware.UEFI)).isEqualTo("pc-q35-11.0");
     }
 
-    /** That is how a later process of the node knows which one is in a drive. */
+    /**
+     * After Belay restarts, it identifies the ISO in a drive by the name of its QEMU block node.
+     */
     @Test
     void derivesBlockNodeNameFromIsoPath() {
         var drives =
@@ -189,7 +194,7 @@ class ReplicaCommandAndFilesTest {
                 .contains("ide-cd,id=cdrom1,bus=ahci0.1,bootindex=2");
     }
 
-    /** The VMs of an earlier version run on while the node is updated. */
+    /** VMs started by an earlier release keep running while the node is updated. */
     @Test
     void usesDefaultsForFieldsMissingFromOlderManifest() throws IOException {
         var manifest =

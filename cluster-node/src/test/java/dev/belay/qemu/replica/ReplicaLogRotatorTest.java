@@ -36,7 +36,7 @@ class ReplicaLogRotatorTest {
         assertThat(Files.size(ReplicaLogRotator.rotatedFile(serialLog))).isEqualTo(ReplicaLogRotator.MAX_FILE_BYTES);
         var retainedLines = new ArrayList<>(Files.readAllLines(ReplicaLogRotator.rotatedFile(serialLog)));
         retainedLines.addAll(Files.readAllLines(serialLog));
-        // The first may be half a line.
+        // The first line may be incomplete.
         var completeLines = retainedLines.subList(1, retainedLines.size());
         assertThat(completeLines).isEqualTo(lastLines(completeLines.size()));
     }

@@ -21,7 +21,10 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.Stream;
 
-/** A replica that runs already, whose QEMU is any process, and what it tells. */
+/**
+ * Creates a {@link Replica} (a VM's process on this server) in the running state, and collects its
+ * events. Any process can take the place of QEMU.
+ */
 final class RunningReplicaFixture {
     private static final RunRight RUN_RIGHT =
             new RunRight(
@@ -54,7 +57,7 @@ final class RunningReplicaFixture {
                 .formatted(status, status.equals("running"), id);
     }
 
-    /** What is said after the greetings. */
+    /** Returns a QMP script that consists of the handshake and the given lines. */
     static List<String> qmpScript(String... lines) {
         return Stream.concat(
                         Stream.of(

@@ -18,9 +18,12 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A machine so busy that a lease is over before its leash has begun. */
+/** Simulates a machine so busy that the lease deadline passes before the watchdog has started. */
 class SlowWatchdogStartTest {
-    /** Called as the leash: too late for every deadline but 3. */
+    /**
+     * A fake watchdog that accepts only the deadline 3, which the third attempt supplies. It
+     * reports any other deadline as expired.
+     */
     private static final String FAKE_WATCHDOG =
             """
             #!/bin/sh

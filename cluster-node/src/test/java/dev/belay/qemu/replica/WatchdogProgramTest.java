@@ -9,7 +9,10 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The leash keeps its promises. Each of them is a function of deployment/leash/test.sh. */
+/**
+ * Runs deployment/leash/test.sh, which has a test function for each guarantee of the watchdog
+ * program.
+ */
 @Tag("failover")
 @Tag("smoke")
 class WatchdogProgramTest {

@@ -7,11 +7,14 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** One connection from the client to the guest, which answers with what it gets. */
+/**
+ * Sends data continuously over one TCP connection to an echo server in the guest, and measures the
+ * round-trip times.
+ */
 final class EchoTraffic implements AutoCloseable {
     private static final int PORT = 7;
 
-    /** Several full frames. */
+    /** The payload fills several Ethernet frames. */
     private static final int PAYLOAD_BYTES = 8000;
 
     private static final long STALL_PROBE_MILLIS = 10;
@@ -22,7 +25,7 @@ final class EchoTraffic implements AutoCloseable {
     private final AtomicLong roundTrips = new AtomicLong();
     private final AtomicLong maxRoundTripNanos = new AtomicLong();
 
-    /** How long this machine let nobody do anything. */
+    /** The longest scheduling stall of the test machine. */
     private final AtomicLong maxStallNanos = new AtomicLong();
 
     private volatile boolean isStopped;
@@ -48,7 +51,7 @@ final class EchoTraffic implements AutoCloseable {
             connection.setTcpNoDelay(true);
             connection.getInputStream().transferTo(connection.getOutputStream());
         } catch (IOException e) {
-            // The client has noticed.
+            // The client thread detects the failure.
         }
     }
 
@@ -91,8 +94,9 @@ final class EchoTraffic implements AutoCloseable {
     }
 
     /**
-     * The longest wait for an answer since this was asked last, without what the machine has to do
-     * with it: after a standstill TCP waits for up to twice as long before it tries again.
+     * Returns the longest round trip since the last call, corrected for stalls of the test machine.
+     * The longest stall is subtracted three times: once for the stall itself, and twice for the TCP
+     * backoff that may follow.
      */
     long takeMaxRoundTripMillis() {
         return (maxRoundTripNanos.getAndSet(0) - 3 * maxStallNanos.getAndSet(0)) / 1_000_000;

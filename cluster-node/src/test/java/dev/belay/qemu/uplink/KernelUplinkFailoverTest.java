@@ -28,13 +28,16 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Three servers, a switch and a guest on this machine's kernel. Needs root. */
+/**
+ * When a server loses its uplink to the client network, another server relays the guest's traffic.
+ * These tests use the real kernel and require root.
+ */
 @Tag("network")
 @Timeout(900)
 class KernelUplinkFailoverTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-    /** One retransmission, or three on a busy machine. */
+    /** Allows for one TCP retransmission, or three on a busy machine. */
     private static final long MAX_INTERRUPTION_MILLIS = 1500;
 
     private static final ServerName ALPHA = UplinkTestNetwork.SERVERS.get(0);
@@ -90,7 +93,7 @@ class KernelUplinkFailoverTest {
         return Objects.requireNonNull(uplinksByServer.get(server)).inspect("br0");
     }
 
-    /** As a process does that is killed: it undoes nothing. */
+    /** Simulates a killed node process, which leaves its network devices in place. */
     private void killNode(ServerName server) {
         testKit.stop(nodes.remove(server));
         Objects.requireNonNull(uplinksByServer.remove(server)).close();
@@ -108,7 +111,10 @@ class KernelUplinkFailoverTest {
                 .contains(UplinkTestNetwork.tapNames(server).prefix() + "l");
     }
 
-    /** Either of the others: one that has just started may not know its uplink yet. */
+    /**
+     * Waits until a server other than {@code excluded} relays the traffic, and returns that server.
+     * Either candidate may be chosen, depending on which has already checked its own uplink.
+     */
     private ServerName awaitRelay(ServerName excluded) {
         return await().atMost(TIMEOUT)
                 .until(
@@ -166,7 +172,7 @@ class KernelUplinkFailoverTest {
         try (var echo = new EchoTraffic(network)) {
             await().atMost(TIMEOUT).until(() -> uplink(ALPHA).gatewayReachable());
             awaitTraffic(echo);
-            // Linux answers for each of its addresses at every port.
+            // Disable ARP too, because Linux replies for all of its addresses on every interface.
             network.ipBatch("lan", "link set dev l1 nomaster arp off\n");
             awaitRelay();
             awaitTraffic(echo);
@@ -235,7 +241,7 @@ class KernelUplinkFailoverTest {
         killNode(ALPHA);
         network.setCarrier(ALPHA, true);
         assertThat(datagramsFromGuest()).doesNotHaveDuplicates().isNotEmpty();
-        // The port leaves the bridge and comes back with the flags that every new port has.
+        // Remove the uplink from the bridge and add it again, which resets its port flags.
         network.ipBatch("alpha", "link set dev up0 nomaster\nlink set dev up0 master br0\n");
         assertThat(datagramsFromGuest()).doesNotHaveDuplicates().isNotEmpty();
         startNode(ALPHA);
@@ -243,7 +249,10 @@ class KernelUplinkFailoverTest {
         assertThat(datagramsFromGuest()).doesNotHaveDuplicates().isNotEmpty();
     }
 
-    /** To all, so that each way there is takes them. */
+    /**
+     * Sends numbered datagrams from the guest, and returns the numbers that the client receives.
+     * They are broadcast so that they take every available path.
+     */
     private List<Integer> datagramsFromGuest() throws Exception {
         var receivedIds = new ArrayList<Integer>();
         try (var receiver = network.threadFactory("lan").call(() -> new DatagramSocket(9));
@@ -261,7 +270,7 @@ class KernelUplinkFailoverTest {
                 receivedIds.add((int) packet.getData()[0]);
             }
         } catch (SocketTimeoutException e) {
-            // That was all.
+            // No more datagrams are arriving.
         }
         return receivedIds;
     }

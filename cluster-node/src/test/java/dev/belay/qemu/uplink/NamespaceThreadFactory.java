@@ -9,7 +9,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadFactory;
 
-/** Threads whose sockets and programs are in a network namespace. */
+/** Creates threads whose sockets and child processes belong to a network namespace. */
 public record NamespaceThreadFactory(String namespace) implements ThreadFactory {
     private static final int CLONE_NEWNET = 0x40000000;
     private static final Linker LINKER = Linker.nativeLinker();

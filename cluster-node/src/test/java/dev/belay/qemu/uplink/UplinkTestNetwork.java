@@ -14,8 +14,8 @@ import java.util.HexFormat;
 import java.util.List;
 
 /**
- * Three servers on this machine's kernel, each in a network namespace, with a guest on the first, a
- * switch with a client, and a cluster network for frames of 1500 bytes and no more.
+ * Builds a test network from network namespaces. Each of three servers has an uplink to the client
+ * switch and a link to the cluster network (MTU 1500). A guest is attached to the first server.
  */
 final class UplinkTestNetwork implements AutoCloseable {
     static final List<ServerName> SERVERS =
@@ -89,7 +89,6 @@ final class UplinkTestNetwork implements AutoCloseable {
         return new TapNames("te" + server.value().substring(0, 2));
     }
 
-    /** The guest's. */
     static String guestTap() {
         return tapNames(SERVERS.getFirst()).prefix() + "abcdef.0";
     }
@@ -102,7 +101,10 @@ final class UplinkTestNetwork implements AutoCloseable {
         return new NamespaceThreadFactory(namespaceOf(host));
     }
 
-    /** Says where the guest is, as QEMU does for one. */
+    /**
+     * Broadcasts a RARP frame from the guest, as QEMU does, so that switches learn the guest's
+     * location.
+     */
     void announceGuest() {
         var mac = HexFormat.ofDelimiter(":").parseHex(GUEST_MAC);
         var frame =
@@ -136,7 +138,7 @@ final class UplinkTestNetwork implements AutoCloseable {
                 });
     }
 
-    /** Pulls the cable, or plugs it in again. */
+    /** Simulates connecting or disconnecting the server's uplink cable. */
     void setCarrier(ServerName server, boolean isUp) {
         ipBatch(
                 "lan",

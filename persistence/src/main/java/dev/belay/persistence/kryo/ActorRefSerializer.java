@@ -8,7 +8,7 @@ import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorRefResolver;
 
-/** Writes references as their address in text, so that they work on the node that reads them. */
+/** Serializes an actor reference as its full address, so that the receiving node can resolve it. */
 final class ActorRefSerializer extends Serializer<ActorRef<?>> {
     private final Supplier<ActorRefResolver> resolver;
 

@@ -8,7 +8,10 @@ import dev.belay.decision.backup.BackupPlanEvent;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.SnapshotRecord;
 
-/** Registers snapshot records, backup locks and undo: IDs 800 to 849. */
+/**
+ * Registers the types for VM snapshots, backup locks and undoing a revert. They use class IDs 800
+ * to 849.
+ */
 final class BackupTypes {
     private BackupTypes() {}
 

@@ -54,11 +54,12 @@ import dev.belay.decision.vm.state.VmState;
 import java.util.function.Function;
 
 /**
- * Events and snapshots of the three kinds of entity, and what they and the messages are made of:
- * ids 200 to 499.
+ * Registers the events, snapshots, inputs and actions of the event-sourced VM, server and cluster
+ * entities. They use class IDs 200 to 499 and 800 to 849. Manifests are part of the stored data, so
+ * many of them keep the former name of their class.
  *
- * <p>216, 223 and 224 were in use before the first release, and are not given again. The first
- * released forms are those here, whatever their versions.
+ * <p>IDs 216, 223 and 224 were used before the first release, and must not be reused. If a type's
+ * manifest versions do not start at 1, the lower versions were never released.
  */
 public final class DecisionTypes implements KryoTypes {
     @Override
@@ -292,10 +293,11 @@ public final class DecisionTypes implements KryoTypes {
     }
 
     /**
-     * Registers what holds a VM or its specification: a new component of these needs no new
-     * version.
-     *
-     * @param firstManifestVersion its version in format 1, the first release's
+     * Registers a type that contains a VM or its specification. The type gets three consecutive
+     * manifest versions: for {@link LegacyVm#FORMAT_1}, for {@link LegacyVm#FORMAT_2}, and for the
+     * current format. The current format is extensible, so a new component in the VM or
+     * specification needs no further version.
+     * @param firstManifestVersion the manifest version for {@code FORMAT_1}
      */
     private static <T> void registerWithLegacyFormats1And2(
             Registry registry, int id, String name, int firstManifestVersion, Class<T> type) {

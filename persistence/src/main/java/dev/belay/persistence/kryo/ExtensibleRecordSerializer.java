@@ -9,12 +9,12 @@ import dev.belay.cluster.ClusterVersion;
 import java.util.Objects;
 
 /**
- * Bytes of a record that gets more components in later versions. They begin with the number of
- * components, which follow in the order of their declaration.
+ * Serializes a record that gains components in later versions. The format is the number of
+ * components, followed by their values in declaration order.
  *
- * <p>A component that was added later is left out while it, and all after it, are as usual. So an
- * older node reads what a newer one wrote, as long as nobody uses what is new. If somebody does,
- * the older node says so instead of forgetting it.
+ * <p>Components added after the first version are omitted from the end of the output if they have
+ * their default values. An older node can therefore read a newer node's data as long as no new
+ * component is in use. Otherwise the older node fails explicitly instead of dropping data.
  */
 final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
     private final Class<R> type;
@@ -22,12 +22,13 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
     private final Object[] defaults;
     private final int initialCount;
 
-    /** How many components each cluster version has, from the second on. */
+    /** The number of components in each cluster version, starting with the second. */
     private final int[] laterCounts;
 
     /**
-     * @param defaults has the values of components that the bytes lack
-     * @param initialCount how many components have always been there
+     * Creates the serializer.
+     * @param defaults supplies the values of components that are absent from the data
+     * @param initialCount the number of components in the first cluster version
      */
     ExtensibleRecordSerializer(R defaults, int initialCount, int... laterCounts) {
         type = classOf(defaults);
@@ -47,7 +48,7 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
         this.initialCount = initialCount;
     }
 
-    @SuppressWarnings("unchecked") // the class of an object is that of its type
+    @SuppressWarnings("unchecked") // Safe because records are final.
     private static <R> Class<R> classOf(R object) {
         return (Class<R>) object.getClass();
     }
@@ -88,7 +89,9 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
         return type;
     }
 
-    /** The first cluster version that has all components of this record that are not as usual. */
+    /**
+     * Returns the lowest cluster version that supports all of the record's non-default components.
+     */
     int requiredVersion(Record object) {
         int usedCount = countToWrite(layout.values(object));
         int version = ClusterVersion.FIRST;

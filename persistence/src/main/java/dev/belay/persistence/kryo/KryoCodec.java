@@ -14,7 +14,10 @@ import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRefResolver;
 
-/** Objects to bytes and back, for a fixed set of types. Thread-safe; needs no actor system. */
+/**
+ * Serializes and deserializes a fixed set of types. This class is thread-safe and needs no actor
+ * system.
+ */
 public final class KryoCodec {
     private static final int INITIAL_BUFFER_BYTES = 512;
     private static final int MAX_BUFFER_BYTES = 16 << 20;
@@ -24,7 +27,10 @@ public final class KryoCodec {
     private final KryoFactory factory;
     private final IntSupplier clusterVersion;
 
-    /** By the old parts that they read and write. */
+    /**
+     * One pool per combination of legacy formats, because those formats replace a Kryo instance's
+     * serializers.
+     */
     private final Map<List<LegacyFormat<?>>, Pool<Kryo>> kryoPools = new ConcurrentHashMap<>();
 
     private final Pool<Output> outputPool =
@@ -35,9 +41,6 @@ public final class KryoCodec {
                 }
             };
 
-    /**
-     * @param clusterVersion that of the cluster
-     */
     KryoCodec(
             TypeTable types,
             Supplier<ActorRefResolver> actorRefResolver,
@@ -63,9 +66,8 @@ public final class KryoCodec {
     }
 
     /**
-     * A codec for values without actor references: tests of stored types.
-     *
-     * @throws IllegalArgumentException when ids, manifests or classes collide
+     * Creates a codec that does not support actor references, for tests of stored types.
+     * @throws IllegalArgumentException if IDs, manifests or classes collide
      */
     public static KryoCodec of(Collection<? extends KryoTypes> types) {
         return new KryoCodec(
@@ -77,7 +79,10 @@ public final class KryoCodec {
                 () -> ClusterVersion.NEWEST);
     }
 
-    /** The name under which {@code object} is written. */
+    /**
+     * Returns the object's manifest: the name that identifies its type and format in serialized
+     * form.
+     */
     public String manifest(Object object) {
         return types.toWireValue(object)
                 .manifest()
@@ -87,25 +92,30 @@ public final class KryoCodec {
                                         .formatted(object.getClass().getName())));
     }
 
-    /** Manifests that storage may hold, old ones included. */
+    /** Returns all manifests that may occur in storage, including legacy manifests. */
     public List<String> persistedManifests() {
         return types.persistedManifests();
     }
 
-    /** Whether {@code manifest} is only read, and upcast. */
+    /**
+     * Returns whether the manifest belongs to a legacy format. Data in such a format is upcast
+     * (converted to the current type) when it is read.
+     */
     public boolean isUpcast(String manifest) {
         return types.findEntry(manifest).map(TypeTable.ManifestEntry::isUpcast).orElse(false);
     }
 
-    /** The first cluster version in which all nodes understand this object. */
+    /** Returns the lowest cluster version in which all nodes can read the object. */
     public int requiredVersion(Object object) {
         return types.requiredVersion(object);
     }
 
     /**
-     * @throws IllegalArgumentException when the class of the object or of a value in it is not
-     *     registered
-     * @throws IllegalStateException when there may be nodes that do not understand it
+     * Serializes the object in the format of its {@link #manifest}.
+     * @throws IllegalArgumentException if the class of the object or of a nested value is not
+     * registered
+     * @throws IllegalStateException if the object requires a newer cluster version, which means
+     * that some nodes might be unable to read it
      */
     public byte[] toBytes(Object object) {
         int currentVersion = clusterVersion.getAsInt();
@@ -117,11 +127,7 @@ public final class KryoCodec {
         return toBytes(object, manifest(object));
     }
 
-    /**
-     * Writes the object in one of its forms.
-     *
-     * @param manifest of that form
-     */
+    /** Serializes the object in the format of the given manifest. */
     public byte[] toBytes(Object object, String manifest) {
         var pool = poolFor(types.findEntry(manifest).map(TypeTable.ManifestEntry::legacyFormats).orElse(List.of()));
         var kryo = pool.obtain();
@@ -138,7 +144,8 @@ public final class KryoCodec {
                             .formatted(manifest, e.getMessage()),
                     e);
         } finally {
-            // After a failure the Kryo's state is unknown, so it is left to the garbage collector.
+            // After a failure, the Kryo instance's state is undefined, so it is not returned to the
+            // pool.
             if (succeeded) {
                 pool.free(kryo);
                 outputPool.free(out);
@@ -147,8 +154,9 @@ public final class KryoCodec {
     }
 
     /**
-     * @throws NotSerializableException when the manifest is unknown or the bytes are not exactly
-     *     one object of it
+     * Deserializes an object, converting legacy formats to the current type.
+     * @throws NotSerializableException if the manifest is unknown, or the bytes are not exactly one
+     * object of its type
      */
     public Object fromBytes(byte[] bytes, String manifest) throws NotSerializableException {
         var entry =

@@ -16,9 +16,11 @@ import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.ActorRefResolver;
 
-/** Makes the Kryo instances of one codec; a Kryo serves one thread at a time. */
+/**
+ * Creates the Kryo instances of one codec. A codec needs several, because Kryo is not thread-safe.
+ */
 final class KryoFactory {
-    private static final int STRING_ID = 1; // Kryo's own id
+    private static final int STRING_ID = 1; // Kryo's built-in ID for String.
     private static final int LIST_ID = 20;
     private static final int SET_ID = 21;
     private static final int MAP_ID = 22;
@@ -71,13 +73,16 @@ final class KryoFactory {
         }
     }
 
-    /** Keeps one registration for all implementations of a collection or of a reference. */
+    /**
+     * A Kryo that looks up collections and actor references by interface, so that their
+     * implementation classes need no registration.
+     */
     private static final class InterfaceAwareKryo extends Kryo {
         private static final List<Class<?>> INTERFACES =
                 List.of(List.class, Set.class, Map.class, ActorRef.class);
 
         @Override
-        @SuppressWarnings("rawtypes") // as Kryo has it
+        @SuppressWarnings("rawtypes") // The overridden method has a raw parameter type.
         public Registration getRegistration(Class type) {
             for (var supertype : INTERFACES) {
                 if (supertype.isAssignableFrom(type)) {

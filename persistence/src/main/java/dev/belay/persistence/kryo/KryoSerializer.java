@@ -14,23 +14,24 @@ import org.apache.pekko.serialization.SerializerDetails;
 import org.apache.pekko.serialization.SerializerWithStringManifest;
 
 /**
- * Pekko's serializer for Belay's events and messages: all types of the classes in {@code
- * belay.kryo.types}.
+ * The Pekko serializer for Belay's events and messages. The setting {@code belay.kryo.types} lists
+ * the {@link KryoTypes} classes that register the supported types.
  */
 public final class KryoSerializer extends SerializerWithStringManifest {
-    /** Written beside each payload; must never change. */
+    /** The serializer ID, which Pekko stores with each payload. It must never change. */
     public static final int IDENTIFIER = 770_001;
 
     private final TypeTable types;
     private final KryoCodec codec;
 
     /**
-     * @throws IllegalArgumentException when a class in {@code belay.kryo.types} can not be made, or
-     *     ids, manifests or classes collide
+     * Creates the serializer from the actor system's configuration.
+     * @throws IllegalArgumentException if a class in {@code belay.kryo.types} cannot be
+     * instantiated, or if IDs, manifests or classes collide
      */
     public KryoSerializer(ExtendedActorSystem system) {
         types = TypeTable.of(loadTypeProviders(system));
-        // The resolver is asked for late: the typed system does not exist yet.
+        // Look up the resolver lazily, because the typed actor system does not exist yet.
         codec =
                 new KryoCodec(
                         types,
@@ -43,7 +44,10 @@ public final class KryoSerializer extends SerializerWithStringManifest {
                                 .orElse(() -> ClusterVersion.NEWEST));
     }
 
-    /** Installs the serializer, and binds every registered event, snapshot and message to it. */
+    /**
+     * Returns an actor system setup that binds all registered events, snapshots and messages to
+     * this serializer.
+     */
     public static SerializationSetup setup() {
         return SerializationSetup.create(system -> {
             var serializer = new KryoSerializer(system);
@@ -52,7 +56,7 @@ public final class KryoSerializer extends SerializerWithStringManifest {
         });
     }
 
-    /** The codec of an actor system. */
+    /** Returns the codec that an actor system uses. */
     public static KryoCodec codec(ActorSystem<?> system) {
         var serializer =
                 SerializationExtension.get(system).serializerByIdentity().apply(IDENTIFIER);

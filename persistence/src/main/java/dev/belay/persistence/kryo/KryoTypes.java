@@ -4,18 +4,25 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * The types that one module serializes, listed in {@code belay.kryo.types}. Must have a public
- * constructor without parameters.
+ * Registers the types that one module serializes. Implementations are listed in {@code
+ * belay.kryo.types}, and need a public no-argument constructor.
  *
- * <p>Class ids are written wherever a nested value's class is not fixed by its field, so an id once
- * used is never used for another class. Ranges: 0 to 99 built in, 100 to 199 {@code
- * dev.belay.model}, 200 to 499 events and snapshots of entities, 500 to 999 messages between nodes,
- * from 1000 free.
+ * <p>Each class has a numeric ID, which is serialized whenever the declared type of a field is not
+ * enough to identify the class. An ID must therefore never be reused for another class. The ranges
+ * are: 0 to 99 for built-in types, 100 to 199 for {@code dev.belay.model}, 200 to 499 for events
+ * and snapshots of entities, and 500 to 999 for messages between nodes. IDs from 1000 are
+ * unassigned.
+ *
+ * <p>The cluster version determines which formats may be written. It is raised only when all nodes
+ * can read the new formats.
  */
 public interface KryoTypes {
     void register(Registry registry);
 
-    /** The cluster version that introduced a type. It is neither stored nor sent before that. */
+    /**
+     * The cluster version that introduced a type. The type cannot be stored or sent until the
+     * cluster reaches that version.
+     */
     record Since(int version) {}
 
     static Since since(int version) {
@@ -23,16 +30,16 @@ public interface KryoTypes {
     }
 
     /**
-     * Takes the types. All are records or enums; of a sealed interface, register the records one by
-     * one. Throws {@link IllegalArgumentException} for an id, manifest or class given twice.
+     * Accepts type registrations. All types must be records or enums; for a sealed interface,
+     * register each record. Registering an ID, manifest or class twice throws {@link
+     * IllegalArgumentException}.
      */
     interface Registry {
         /**
-         * An event or snapshot that is stored. Once released, a persisted record never changes: a
-         * new form is a new record with the next number in its manifest, and the old one is read by
-         * {@link #upcast}.
-         *
-         * @param manifest its name in storage, with a version, like {@code vm.Created/1}
+         * Registers a stored event or snapshot. A persisted record must never change once released.
+         * A new format needs a new record with the next number in its manifest, and the old format
+         * is read through {@link #upcast}.
+         * @param manifest the versioned name in storage, such as {@code vm.Created/1}
          */
         void persisted(int id, String manifest, Class<?> type);
 
@@ -42,10 +49,9 @@ public interface KryoTypes {
         }
 
         /**
-         * A message between nodes, never stored.
-         *
-         * @param legacyFormats those of its parts that had another form in the first cluster version. They
-         *     are written so for as long as nobody uses what is new in them
+         * Registers a message that is sent between nodes but never stored.
+         * @param legacyFormats the formats that nested types had in the first cluster version. A
+         * value is written in its legacy format unless it uses a newer feature.
          */
         void message(int id, String manifest, Class<?> type, LegacyFormat<?>... legacyFormats);
 
@@ -55,7 +61,10 @@ public interface KryoTypes {
             since(since.version(), type);
         }
 
-        /** A value inside of others. What is inside of a persisted one must not change either. */
+        /**
+         * Registers a type that occurs only inside other types. A type that occurs inside a
+         * persisted type must never change once released.
+         */
         void nested(int id, Class<?> type);
 
         default void nested(int id, Class<?> type, Since since) {
@@ -64,37 +73,36 @@ public interface KryoTypes {
         }
 
         /**
-         * A value inside of others that gets more components in later versions. New ones stand last
-         * in the record, and need no new form of what they are stored in.
-         *
-         * @param defaults what each component is for values from before it existed: this never changes
-         * @param initialCount how many components the record had in the first cluster version
-         * @param laterCounts how many it had in the second cluster version, in the third and so on. The
-         *     last number holds for all that follow, and must be what the record has now
+         * Registers a nested record that gains components in later versions. New components must be
+         * added at the end, and do not change the manifests of the enclosing types.
+         * @param defaults provides the values of components that are missing from older data; these
+         * values must never change
+         * @param initialCount the number of components in the first cluster version
+         * @param laterCounts the number of components in the second cluster version, the third, and
+         * so on. The last number applies to all later versions, and must match the current record.
          */
         <R extends Record> void extensible(int id, R defaults, int initialCount, int... laterCounts);
 
         /**
-         * Says what nodes understand only from a cluster version on. Nobody stores or sends it
-         * before the cluster has that version.
-         *
+         * Declares the types and enum constants that a cluster version introduces. They cannot be
+         * stored or sent until the cluster has reached that version.
          * @param additions registered classes, or constants of registered enums
          */
         void since(int version, Object... additions);
 
         /**
-         * Writes a stored type as an earlier release did, for as long as nobody uses what is new in
-         * it: so older nodes read what newer ones store.
-         *
-         * @param manifest of an {@link #upcast} to the same type, whose parts can be written
+         * Makes a persisted type use an earlier release's format, so that older nodes can read it.
+         * Values that use a newer feature are still written in the current format.
+         * @param manifest an old manifest that is registered for {@code type} through {@link
+         * #upcast}; its legacy formats must support writing
          */
         void writtenAs(String manifest, Class<?> type);
 
         /**
-         * Sends some messages as another record, so that a release's manifest and bytes stay.
-         *
-         * @param wireType registered as a {@link #nested}
-         * @param toWire empty for all messages that this does not apply to
+         * Converts certain messages to a different record for sending, to preserve a released
+         * manifest and wire format.
+         * @param wireType must be registered through {@link #nested}
+         * @param toWire returns empty for messages to which this conversion does not apply
          */
         <W> void sentAs(
                 String manifest,
@@ -103,10 +111,10 @@ public interface KryoTypes {
                 Function<W, ?> fromWire);
 
         /**
-         * Reads an old manifest as its old record, and turns that into the present one.
-         *
-         * @param legacyFormats those of its parts that had another form then; one that changes again later
-         *     needs another {@link LegacyFormat} here and there
+         * Registers an old manifest. Its data is read as {@code legacyType} and then converted to
+         * the current type.
+         * @param legacyFormats the formats that nested types had under that manifest. If such a
+         * type changes again, each affected manifest needs another {@link LegacyFormat}.
          */
         <O, N> void upcast(
                 String manifest,

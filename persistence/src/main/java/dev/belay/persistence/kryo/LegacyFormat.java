@@ -12,28 +12,23 @@ import java.util.List;
 import java.util.function.Function;
 
 /**
- * A part of stored values that had another form once. For {@link KryoTypes.Registry#upcast}.
- *
- * @param currentType the record that it is now
- * @param reader makes the present record of the old bytes
- * @param writer makes the old bytes of the present record
+ * An earlier serialization format of a nested type, for use with {@link KryoTypes.Registry#upcast}.
+ * @param reader reads the legacy bytes as the current type
+ * @param writer writes the current type as legacy bytes
  */
 public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> writer) {
 
-    /** Reads one old part. */
     interface Reader<N> {
         N read(Kryo kryo, Input in);
     }
 
-    /** Writes one part in its old form. */
     interface Writer<N> {
         void write(Kryo kryo, Output out, N object);
     }
 
     /**
-     * Says that the part was another record, in which nothing is written any more.
-     *
-     * @param legacyType a record that keeps the form of then
+     * Returns a format that reads a legacy record and converts it. Writing is not supported.
+     * @param legacyType a record that preserves the legacy layout
      */
     public static <N, O> LegacyFormat<N> readOnly(
             Class<N> currentType, Class<O> legacyType, Function<? super O, ? extends N> toCurrent) {
@@ -48,12 +43,12 @@ public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> 
     }
 
     /**
-     * Says that the part did not tell yet how many components it has.
-     *
-     * @param defaults what components are that it did not have
-     * @param componentNames the wire names of those that it had
+     * Returns the format that a record had before it became extensible. That format has no
+     * component count, and sorts the components by their serialized names.
+     * @param defaults provides the values of components that the legacy format lacks
+     * @param componentNames the serialized names of the components in the legacy format
      */
-    @SuppressWarnings("unchecked") // the class of an object is that of its type
+    @SuppressWarnings("unchecked") // Safe because records are final.
     public static <R extends Record> LegacyFormat<R> withoutComponentCount(R defaults, List<String> componentNames) {
         var layout = RecordLayout.of(defaults.getClass());
         var positions = layout.sortedPositions(componentNames);
@@ -63,7 +58,10 @@ public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> 
                 (kryo, out, object) -> writeComponents(kryo, out, layout, positions, object));
     }
 
-    /** Says that another record has taken the place of this one, and how each becomes the other. */
+    /**
+     * Adapts this format to a record that has replaced the original type, given conversions in both
+     * directions.
+     */
     <P> LegacyFormat<P> mapTo(
             Class<P> replacementType,
             Function<? super N, ? extends P> toCurrent,
@@ -74,7 +72,7 @@ public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> 
                 (kryo, out, object) -> writer.write(kryo, out, toLegacy.apply(object)));
     }
 
-    /** Has the Kryo use the old form from now on. */
+    /** Makes the Kryo instance use this format for {@code currentType}. */
     void installIn(Kryo kryo) {
         kryo.getRegistration(currentType).setSerializer(new LegacySerializer());
     }

@@ -13,7 +13,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** {@code server.state.Live/3}: what was stored before a server told how its parts are. */
+/**
+ * Version 3 of the stored format of {@link Live}, the state of a running server. It predates health
+ * reports for server components. The serialized field names determine the field order, so they must
+ * not change.
+ */
 record LegacyLiveV3(
         Server server,
         Map<VmName, Reservation> reservations,

@@ -14,7 +14,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** {@code server.state.Live/4}: what was stored before a server told what it lacks for VMs. */
+/**
+ * Version 4 of the stored format of {@link Live}, the state of a running server. It predates the
+ * list of missing prerequisites for VMs. The serialized field names determine the field order, so
+ * they must not change.
+ */
 record LegacyLiveV4(
         Server server,
         Map<VmName, Reservation> reservations,

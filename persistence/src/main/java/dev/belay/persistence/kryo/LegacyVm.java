@@ -18,9 +18,11 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * A VM as the first two releases stored it: all in one record, and nothing in it told how many
- * components it has. Format 1 had no word of what is wrong with a VM nor of how it ends, and its
- * disks could not be read-only, come later or outlive it. Nothing is ever added here.
+ * A VM as the first two releases stored it, in formats 1 and 2. Both formats use one flat record
+ * and write no component counts. Format 1 lacks the VM's current problem, its shutdown settings,
+ * and support for read-only, added and orphaned disks.
+ *
+ * <p>The components and their serialized names, which the strings below list, must never change.
  */
 record LegacyVm(
         VmSpec spec,
@@ -38,7 +40,7 @@ record LegacyVm(
         @WireName("past") DiskHistory diskHistory,
         @WireName("trouble") Optional<Problem> problem) {
 
-    /** What was in a VM, or in an event about one, that has another form today. */
+    /** The legacy formats of the types nested in a VM or in a VM event. */
     static final LegacyFormat<?>[] FORMAT_1 = nestedFormats(1);
 
     static final LegacyFormat<?>[] FORMAT_2 = nestedFormats(2);
@@ -106,7 +108,7 @@ record LegacyVm(
                 problem);
     }
 
-    /** {@code vm.state.Absent/1}. */
+    /** The stored format {@code vm.state.Absent/1}. */
     record Absent(@WireName("last") Epoch lastEpoch) {
         VmState.Absent toCurrent() {
             return new VmState.Absent(lastEpoch);

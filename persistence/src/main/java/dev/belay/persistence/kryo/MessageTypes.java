@@ -28,8 +28,11 @@ import dev.belay.server.ServerNode;
 import dev.belay.vm.VmEntity;
 
 /**
- * What the actors of different nodes say to each other: ids 500 to 799 and 850 to 999. Ids 503,
- * 504, 539, 574, 600 and 610 are retired, and are not given again.
+ * Registers the messages that nodes exchange. Manifests are part of the wire format, so many of
+ * them keep the former name of their class.
+ *
+ * <p>Messages use class IDs 500 to 799 and 850 to 999. IDs 503, 504, 539, 574, 600 and 610 are
+ * retired, and must not be reused.
  */
 public final class MessageTypes implements KryoTypes {
     @Override
@@ -126,7 +129,10 @@ public final class MessageTypes implements KryoTypes {
         registry.nested(564, DiskFile.class);
     }
 
-    /** Registers what may hold a VM or its specification, which once had another form. */
+    /**
+     * Registers a message that may contain a VM or its specification, both of which have a legacy
+     * format.
+     */
     private static void messageContainingVm(Registry registry, int id, String manifest, Class<?> type) {
         registry.message(id, manifest, type, LegacyVm.FORMAT_2);
     }

@@ -27,12 +27,15 @@ import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
 
-/** The values of {@code dev.belay.model}, parts of events and messages: ids 100 to 199. */
+/**
+ * Registers the value types of {@code dev.belay.model}, which are nested in events and messages.
+ * They use class IDs 100 to 199.
+ */
 public final class ModelTypes implements KryoTypes {
     @Override
     public void register(Registry registry) {
-        // How many components each has: in the first cluster version, and if it grew, in the next
-        // ones.
+        // For an extensible record, the trailing numbers are its component counts in cluster
+        // version 1, 2, and so on.
         registry.nested(100, VmName.class);
         registry.nested(101, ServerName.class);
         registry.nested(102, Epoch.class);

@@ -10,7 +10,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** Cached reflective access to a record's components, by declared position. */
+/**
+ * Provides cached reflective access to a record's components. A component's position is its index
+ * in the declaration, and its wire name is its name in serialized data (see {@link WireNames}).
+ */
 final class RecordLayout {
     private static final ClassValue<RecordLayout> CACHE =
             new ClassValue<>() {
@@ -55,7 +58,10 @@ final class RecordLayout {
         return accessors[position].getReturnType();
     }
 
-    /** Returns all positions, in the alphabetical order of their wire names. Do not modify. */
+    /**
+     * Returns the positions of all components, sorted by wire name. The caller must not modify the
+     * array.
+     */
     int[] sortedPositions() {
         return sortedPositions;
     }

@@ -19,8 +19,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A VM for which nobody asked anything special, and its parts. What is stored of other VMs may lack
- * components that came later: then they are as here. So what is here never changes.
+ * Default instances of a VM and its nested records. If stored data lacks a record component, its
+ * value is taken from these instances, so they must never change.
  */
 final class SerializationDefaults {
     static final VmSpec SPEC = VmSpec.of(new VmName("unnamed"), 0);

@@ -17,8 +17,10 @@ import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Release 0.2.0 had a message for each of its six singletons, so requests to these keep those
- * manifests and bytes. Later singletons need no entry here.
+ * Registers the requests to singletons, which are entities that exist once per cluster. Release
+ * 0.2.0 had a separate request message for each of its six singletons. For compatibility, requests
+ * to these six are still sent with the old manifests and wire formats. Newer singletons need no
+ * entry here.
  */
 final class SingletonRequests {
     private SingletonRequests() {}
@@ -71,7 +73,7 @@ final class SingletonRequests {
                                                 legacy.replyTo())));
     }
 
-    @SuppressWarnings("unchecked") // The values are only passed on.
+    @SuppressWarnings("unchecked") // Safe because the request's fields are only copied to another record.
     private static Optional<Request<Object, Object>> asRequestFor(Class<?> inputType, Object message) {
         return message instanceof Request<?, ?> request && inputType.isInstance(request.input())
                 ? Optional.of((Request<Object, Object>) request)

@@ -6,8 +6,9 @@ import com.esotericsoftware.kryo.io.Input;
 import com.esotericsoftware.kryo.io.Output;
 
 /**
- * Writes a record's components in the alphabetical order of their wire names. The format is that of
- * Kryo's own record serializer, which can only sort by Java name.
+ * Writes a record's components in the alphabetical order of their wire names, which stay the same
+ * when a component is renamed in Java. Kryo's own record serializer uses the same format, but sorts
+ * by Java name.
  */
 final class SortedRecordSerializer extends Serializer<Object> {
     static final SortedRecordSerializer INSTANCE = new SortedRecordSerializer();
@@ -44,7 +45,10 @@ final class SortedRecordSerializer extends Serializer<Object> {
         }
     }
 
-    /** Reads into {@code values}, which holds the defaults for all other positions. */
+    /**
+     * Reads the components at the given positions into {@code values}, and creates the record. The
+     * caller must fill all other positions with defaults.
+     */
     static Object readComponents(
             Kryo kryo, Input in, RecordLayout layout, int[] positions, Object[] values) {
         for (int position : positions) {

@@ -10,11 +10,14 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
 
-/** What all {@link KryoTypes} registered; checked, and fixed from then on. */
+/**
+ * The validated registrations of all {@link KryoTypes}. The table does not change after {@link #of}
+ * returns.
+ */
 final class TypeTable implements KryoTypes.Registry {
     private static final int MIN_ID = 100;
 
-    /** How bytes of a manifest become an object. */
+    /** Describes how to deserialize data that has a given manifest (format name). */
     record ManifestEntry(
             Class<?> type,
             Function<Object, Object> toCurrent,
@@ -30,7 +33,7 @@ final class TypeTable implements KryoTypes.Registry {
 
     private final Map<String, Function<Object, Optional<?>>> wireConverters = new LinkedHashMap<>();
 
-    /** What is written for an object. */
+    /** The value that is actually serialized for an object, and its manifest. */
     record WireValue(Optional<String> manifest, Object value) {}
 
     private TypeTable() {}
@@ -130,7 +133,9 @@ final class TypeTable implements KryoTypes.Registry {
         persistedManifests.add(manifest);
     }
 
-    /** Returns the types that are stored or sent on their own, not only inside others. */
+    /**
+     * Returns the persisted types and the message types, but not the types that only occur nested.
+     */
     List<Class<?>> topLevelTypes() {
         return List.copyOf(manifests.keySet());
     }
@@ -165,7 +170,7 @@ final class TypeTable implements KryoTypes.Registry {
         return new WireValue(manifest(object), object);
     }
 
-    /** The manifest of the oldest form that can say all of this object. */
+    /** Returns the manifest of the oldest format that can represent the object without loss. */
     private Optional<String> manifest(Object object) {
         var legacyManifest = legacyManifests.get(object.getClass());
         return legacyManifest != null && versionRequirements.requiredVersion(object) == ClusterVersion.FIRST
@@ -173,12 +178,12 @@ final class TypeTable implements KryoTypes.Registry {
                 : Optional.ofNullable(manifests.get(object.getClass()));
     }
 
-    /** The first cluster version in which all nodes understand this object. */
+    /** Returns the lowest cluster version in which all nodes can read the object. */
     int requiredVersion(Object object) {
         return versionRequirements.requiredVersion(toWireValue(object).value());
     }
 
-    /** How the class is written, if it is a record that may get more components. */
+    /** Returns the type's serializer if the type is registered as an extensible record. */
     Optional<ExtensibleRecordSerializer<?>> extensibleSerializer(Class<?> type) {
         return versionRequirements.extensibleSerializer(type);
     }
@@ -187,7 +192,7 @@ final class TypeTable implements KryoTypes.Registry {
         return Optional.ofNullable(entries.get(manifest));
     }
 
-    /** Manifests that storage may hold, old ones included. */
+    /** Returns all manifests that may occur in storage, including legacy manifests. */
     List<String> persistedManifests() {
         return List.copyOf(persistedManifests);
     }

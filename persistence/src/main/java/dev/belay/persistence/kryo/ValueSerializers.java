@@ -18,9 +18,9 @@ import java.util.Set;
 import java.util.UUID;
 
 /**
- * Serializers in place of Kryo's own where those allocate by a length they did not check, depend on
- * the order of an enum's constants, or differ by which class implements a collection. Collections
- * come back immutable.
+ * Replacements for some of Kryo's built-in serializers. The built-in versions allocate memory
+ * without validating the length, depend on the order of enum constants, or depend on a collection's
+ * implementation class. Deserialized collections are immutable.
  */
 final class ValueSerializers {
     private ValueSerializers() {}
@@ -83,7 +83,7 @@ final class ValueSerializers {
         }
     }
 
-    /** Writes constants by name: they may be added and moved, but not renamed. */
+    /** Writes constants by name, so they may be added and reordered, but not renamed. */
     static final class EnumSerializer extends Serializer<Object> {
         private final Map<String, Object> constants = new HashMap<>();
         private final String enumName;

@@ -9,9 +9,12 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Tells from which cluster version on all nodes understand an object. */
+/** Determines the lowest cluster version in which all nodes can deserialize a given object. */
 final class VersionRequirements {
-    /** By classes and constants of enums; what is not in here was there from the beginning. */
+    /**
+     * The cluster version that introduced each class or enum constant. A missing entry means the
+     * first version.
+     */
     private final Map<Object, Integer> introducedIn = new HashMap<>();
 
     private final Map<Class<?>, ExtensibleRecordSerializer<?>> extensibleSerializers = new HashMap<>();
@@ -28,7 +31,7 @@ final class VersionRequirements {
         return Optional.ofNullable(extensibleSerializers.get(type));
     }
 
-    /** The first cluster version whose build understands the value and all that is in it. */
+    /** Returns the lowest cluster version that supports the value and everything nested in it. */
     int requiredVersion(@Nullable Object value) {
         return switch (value) {
             case Optional<?> optional -> optional.map(this::requiredVersion).orElse(ClusterVersion.FIRST);

@@ -3,7 +3,10 @@ package dev.belay.persistence.kryo;
 import java.util.function.IntSupplier;
 import org.apache.pekko.actor.setup.Setup;
 
-/** Tells an actor system which version the cluster has: nodes store and send nothing newer. */
+/**
+ * Supplies the current cluster version to an actor system's serializer, which refuses to write
+ * values that require a newer version.
+ */
 public final class VersionSetup extends Setup {
     private final IntSupplier version;
 

@@ -9,8 +9,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells listeners that there is something new, on a thread of its own: never on the one that
- * applies entries. News that come faster than listeners work are told once.
+ * Notifies listeners of new journal events. The listeners run on a dedicated thread, so they never
+ * block the Raft state machine. Notifications that arrive while the listeners are busy are
+ * coalesced.
  */
 final class AppendNotifier implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AppendNotifier.class);
@@ -33,7 +34,7 @@ final class AppendNotifier implements AutoCloseable {
     }
 
     private void runListeners() {
-        // This comes before the listeners look, so that what comes while they do is told again.
+        // Reset the flag first, so that a concurrent append triggers another round.
         scheduled.set(false);
         for (var listener : listeners) {
             try {

@@ -5,8 +5,9 @@ import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The folder with snapshots. A leader asks for the newest with each heartbeat; as long as there is
- * none, Ratis' own storage looks into the folder each time.
+ * Raft snapshot storage that also caches the absence of a snapshot. A leader requests the latest
+ * snapshot with every heartbeat, and the default storage would scan the directory each time until a
+ * snapshot exists.
  */
 final class CachingSnapshotStorage extends SimpleStateMachineStorage {
     private volatile boolean isCached;
@@ -18,8 +19,8 @@ final class CachingSnapshotStorage extends SimpleStateMachineStorage {
     }
 
     /**
-     * Notes the newest snapshot. This is also called with what a look into the folder found, unless
-     * that failed.
+     * Caches the latest snapshot. Ratis also calls this with the result of each successful
+     * directory scan.
      */
     @Override
     public @Nullable SingleFileSnapshotInfo updateLatestSnapshot(

@@ -4,14 +4,17 @@ import dev.belay.model.JournalGuard;
 import java.util.List;
 import java.util.UUID;
 
-/** A change of the journal: it goes through the Raft log and is applied by each voter alike. */
+/**
+ * A change to the journal, the cluster's event store. Commands are replicated through the Raft log,
+ * and every voter applies them identically.
+ */
 sealed interface Command {
     /**
-     * Stores events of one entity, all or none.
-     *
-     * @param writer the life of the entity that writes, for diagnosis
-     * @param inHistory whether the events get a place in the global order. The writer says so, not the
-     *     state machine: voters of different versions must agree.
+     * Atomically stores events of one entity.
+     * @param writer identifies the writing entity instance, for diagnostics
+     * @param inHistory whether the events also appear in the history, the ordered list of all
+     * entities' events. The flag is part of the command so that voters running different versions
+     * store the same history.
      */
     record Append(
             String persistenceId,
@@ -21,7 +24,7 @@ sealed interface Command {
             List<JournalGuard> guards)
             implements Command {}
 
-    /** Forgets the entity's events up to here, in replay and in the global order. */
+    /** Deletes the entity's events up to the sequence number, from both replay and the history. */
     record DeleteTo(String persistenceId, long sequenceNr) implements Command {}
 
     @SuppressWarnings("ArrayRecordComponent")
@@ -30,21 +33,30 @@ sealed interface Command {
 
     record DeleteSnapshots(String persistenceId, SnapshotRange range) implements Command {}
 
+    /** Records that a node process has started. The run ID identifies that process. */
     record RecordBoot(String node, UUID runId) implements Command {}
 
     /**
-     * @param requireAllVoters granted only if every voter booted anew, not just a majority of them
+     * Requests permission to found a new Pekko cluster.
+     * @param requireAllVoters whether all voters, rather than a majority, must have restarted since
+     * the last cluster was founded
      */
     record FoundCluster(String node, UUID runId, boolean requireAllVoters) implements Command {}
 
+    /** Records that a node process has joined the Pekko cluster. */
     record RecordJoin(String node, UUID runId) implements Command {}
 
-    /** A voter says that from now on what it acknowledges counts. */
+    /**
+     * Records that a voter has started to participate. From then on, the cluster relies on the
+     * voter to keep every entry that it acknowledges.
+     */
     record RegisterVoter(String voter) implements Command {}
 
-    /** A voter that lost its data may begin anew: what it acknowledged is counted no longer. */
+    /**
+     * Allows a voter that lost its data to start over. Its earlier acknowledgments no longer count.
+     */
     record ReadmitVoter(String voter) implements Command {}
 
-    /** All nodes understand this cluster version by now. Nobody goes back from there. */
+    /** Records that all nodes support this cluster version. The version never decreases. */
     record UpgradeVersion(int version) implements Command {}
 }

@@ -12,9 +12,9 @@ import dev.belay.persistence.raft.WireReader.MalformedException;
 import java.util.UUID;
 
 /**
- * Commands as bytes in the Raft log: a version, the request's id, the command. A command once
- * written may be replayed by any later build, so a changed form gets a new number here and the old
- * one stays readable.
+ * Encodes commands for the Raft log. Each entry consists of a format version, a request ID and the
+ * command. Any later build may replay a stored command, so a change to a command's format needs a
+ * new type code, and the old format must stay readable.
  */
 final class CommandCodec {
     private static final int VERSION = 1;
@@ -36,7 +36,7 @@ final class CommandCodec {
     private static final int GUARD_SUSPECTS = 4;
     private static final int GUARD_TRUSTS = 5;
 
-    /** A command and the id that its retries share. */
+    /** A command and its request ID. Retries use the same ID. */
     record Request(UUID id, Command command) {}
 
     private CommandCodec() {}

@@ -14,28 +14,27 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets a voter acknowledge entries only as Raft means it: they are on its disk, and it has not
- * turned to a newer leader before they were in its log.
+ * Enforces two Raft rules before a voter acknowledges entries: the entries must be on the voter's
+ * disk, and the voter must still have been in the leader's term when it appended them.
  *
- * <p>Ratis (3.3.0) by itself keeps to neither. It takes entries that are in its log's memory for
- * stored when a leader sends them again, after a broken connection or because there is a new one;
- * they may still be on their way to the disk. And between the look at a leader's term and the
- * append it may vote for another leader, which lacks the entries. A majority that counts such a
- * voter is none.
+ * <p>Ratis 3.3.0 guarantees neither. First, a leader may resend entries after a reconnect or a
+ * leader change, and Ratis acknowledges them if they are in its in-memory log, even if they are not
+ * flushed yet. Second, between checking the term and appending, Ratis may vote for a new leader
+ * that lacks the entries. In both cases, a committed entry could be lost.
  */
 final class DurableAppends {
     private static final Duration FLUSH_POLL_INTERVAL = Duration.ofMillis(1);
 
-    /** What a voter knows, and has on its disk. */
+    /** The durable state of the local voter. */
     interface Voter {
-        /** The newest entry on the disk. */
+        /** Returns the index of the last entry on disk. */
         long flushedIndex();
 
-        /** Whether it is in this term, and would be after a restart. */
+        /** Returns whether the given term is the voter's current term and has been persisted. */
         boolean isInTerm(long term) throws IOException;
     }
 
-    /** An append as Ratis does it. */
+    /** The underlying Ratis append. */
     interface Append {
         CompletableFuture<AppendEntriesReplyProto> begin() throws IOException;
     }
@@ -44,12 +43,15 @@ final class DurableAppends {
     private final Executor executor = Executors.newVirtualThreadPerTaskExecutor();
 
     /**
-     * Held from before an append until it is in the log: else one of an old leader could come late
-     * and take out what a new one stored meanwhile.
+     * Held from the start of an append until it is in the log. Otherwise a delayed append from an
+     * old leader could truncate entries of the new leader.
      */
     private final ReentrantLock appendLock = new ReentrantLock();
 
-    /** Done when all appends that began so far are stored, or failed. Guarded by beginning. */
+    /**
+     * Completes when all appends started so far are stored or have failed. Guarded by {@link
+     * #appendLock}.
+     */
     private CompletableFuture<?> allAppendsDone = CompletableFuture.completedFuture(true);
 
     private final Set<CompletableFuture<AppendEntriesReplyProto>> pendingResponses =
@@ -60,11 +62,10 @@ final class DurableAppends {
     }
 
     /**
-     * Waits until all that came before are in the log. The answer comes when they are on the disk,
-     * too, however long that takes: a leader counts a late one. It is a failure when there is a
-     * newer leader then.
-     *
-     * @param term the leader's
+     * Starts an append, blocking until all earlier appends are in the log. The result completes
+     * once this append and all earlier appends are on disk, or fails if the term has changed by
+     * then. There is no timeout, because the leader accepts late replies.
+     * @param term the leader's term
      */
     CompletableFuture<AppendEntriesReplyProto> append(long term, Append append) throws IOException {
         var response = new CompletableFuture<AppendEntriesReplyProto>();
@@ -93,7 +94,7 @@ final class DurableAppends {
         return response;
     }
 
-    /** Something that must not happen between the beginning of an append and its end in the log. */
+    /** An action that must not run while an append is being added to the log. */
     interface ExclusiveAction {
         @Nullable Object run() throws Throwable;
     }
@@ -108,8 +109,8 @@ final class DurableAppends {
     }
 
     /**
-     * A snapshot took the place of the log. Ratis forgets what was to be written then, and with it
-     * whoever waits for that. To be called in such a {@link #runBetweenAppends step}.
+     * Fails all pending appends after a snapshot has replaced the log, because Ratis drops its
+     * queued writes without completing them. Call this inside {@link #runBetweenAppends}.
      */
     void failPending() {
         allAppendsDone = CompletableFuture.completedFuture(true);
@@ -133,9 +134,9 @@ final class DurableAppends {
     }
 
     /**
-     * Mostly it is done. But after entries were taken out Ratis calls others stored that are not
-     * yet, and a voter that led until now may hear of some that it is just writing on its own.
-     * Ratis tells nobody that it flushed.
+     * Polls until the index is flushed, because Ratis has no flush notification. Waiting is needed
+     * in only two cases: after a truncation, when Ratis reports unflushed entries as stored, and
+     * when a former leader receives entries that it is already writing to disk.
      */
     private void awaitFlush(long term, long index) throws IOException, InterruptedException {
         while (voter.flushedIndex() < index) {

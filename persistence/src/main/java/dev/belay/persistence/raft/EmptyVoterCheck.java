@@ -19,32 +19,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides whether a voter that starts with an empty folder may vote. If it took part before, it
- * forgot what it acknowledged: with its vote a voter that lacks such an entry could be elected, and
- * the entry would be lost. The others' copies know.
+ * Decides whether a Raft voter may vote after starting with an empty directory. The check asks the
+ * other voters whether this voter has taken part before ({@link Participation#TAKEN}). If so, it
+ * has lost entries that it acknowledged, and could help elect a leader that also lacks them.
  *
- * <p>A copy knows only what is applied. After a start that can be less than what its voter stored:
- * the rest follows when there is a leader, and the others can elect one without this voter. Until
- * then such a copy can say that this voter took part, but not that it did not.
+ * <p>Each peer's response reflects only the entries that the peer has applied. After a restart, its
+ * log may hold more entries, which are applied only once a leader is elected. Until then, the peer
+ * can prove participation, but cannot rule it out.
  *
- * <p>In a cluster that is being founded nobody's copy knows anything, and some voters may not be
- * there yet. Then it waits no longer than {@link #RESPONSE_TIMEOUT} for them.
+ * <p>In a new cluster, all logs are empty and some voters may not be running yet. The check then
+ * waits at most {@link #RESPONSE_TIMEOUT} for them.
  */
 final class EmptyVoterCheck {
     private static final Logger LOG = LoggerFactory.getLogger(EmptyVoterCheck.class);
     private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
 
-    /** How much of what another voter stored is in its copy. */
+    /** Describes how much of its log a peer has applied. */
     enum Completeness {
-        /** The other voter never stored anything. */
+        /** The peer's log is empty. */
         NOTHING_STORED,
-        /** All that the other voter had stored when this one first asked, or later. */
+        /** The peer has applied at least the entries that it had when it was first queried. */
         WHOLE,
         PARTIAL
     }
 
-    /** What another voter says. */
     record PeerReport(Registration registration, Completeness completeness) {}
 
     private final JournalClient client;
@@ -53,9 +52,10 @@ final class EmptyVoterCheck {
     private final Map<RaftPeerId, PeerReport> reports = new ConcurrentHashMap<>();
 
     /**
-     * The least log end that each other voter has told. All that this voter acknowledged with it
-     * lies before that end, as it happened before this start. The newest end is of no use: the log
-     * of a busy cluster always ends a little after what is applied.
+     * The log index that each peer must apply before its report is complete. This is the lowest
+     * end-of-log index that the peer has reported. Later entries do not matter, because this voter
+     * has acknowledged nothing since it started. Using the current end of the log would not work,
+     * because it always stays ahead of the applied index in a busy cluster.
      */
     private final Map<RaftPeerId, Long> minLastLogIndexes = new ConcurrentHashMap<>();
 
@@ -67,7 +67,7 @@ final class EmptyVoterCheck {
         this.voter = voter;
     }
 
-    /** What part the voter had, as soon as enough of the others answered. */
+    /** Returns the voter's previous participation, once enough peers have responded. */
     CompletableFuture<Participation> start() {
         client.otherVoters().forEach(this::query);
         poll();
@@ -79,7 +79,7 @@ final class EmptyVoterCheck {
         decide(client.voters().size(), reports.values(), timedOut).ifPresent(result::complete);
         if (!result.isDone()) {
             if (timedOut && !hasLoggedWait) {
-                // This is usual while a cluster forms, and its machines are started one by one.
+                // This is normal while the machines of a new cluster are started one by one.
                 LOG.info(
                         "Voter {} has an empty cluster log and is waiting for the other voters to confirm whether it has voted before. Responses so far: {}. Voters with unapplied entries need a leader before they can confirm",
                         voter,
@@ -91,13 +91,14 @@ final class EmptyVoterCheck {
     }
 
     /**
-     * @param reports of the other voters, one each
-     * @param timedOut whether those that did not answer had their time
+     * Returns the voter's previous participation, or empty if the reports are inconclusive.
+     * @param reports at most one report per peer
+     * @param timedOut whether the timeout for missing reports has expired
      */
     static Optional<Participation> decide(
             int voterCount, Collection<PeerReport> reports, boolean timedOut) {
         int majority = voterCount / 2 + 1;
-        // Each majority that this voter was in has one of so many others, whichever they are.
+        // Any set of this many peers overlaps every majority that included this voter.
         int requiredReports = Math.min(voterCount - majority + 1, voterCount - 1);
         var participation =
                 reports.stream()
@@ -122,10 +123,10 @@ final class EmptyVoterCheck {
             Participation participation, Collection<PeerReport> reports, int majority) {
         return switch (participation) {
             case TAKEN -> true;
-            // With fewer there is no majority to found a cluster with. And a cluster that has a
-            // journal is not being founded: whoever is silent may know more of it.
+            // Proceed only if a majority of the voters have empty logs, which indicates a new
+            // cluster. In an existing cluster, an unreachable voter may have newer entries.
             case NONE -> count(reports, Completeness.NOTHING_STORED) >= majority - 1;
-            // The voter may have begun anew since, and been lost again.
+            // After its readmission, the voter may have rejoined and then lost its data again.
             case READMITTED -> false;
         };
     }
@@ -137,7 +138,7 @@ final class EmptyVoterCheck {
                     if (response != null) {
                         reports.put(peer, response);
                     } else if (isNoJournalError(failure)) {
-                        // That voter runs, and has an empty folder, too: it asks the same.
+                        // The peer also has an empty directory and is running the same check.
                         reports.put(peer, new PeerReport(Registration.UNREGISTERED, Completeness.NOTHING_STORED));
                     }
                     if (!result.isDone()) {
@@ -154,9 +155,7 @@ final class EmptyVoterCheck {
         return new PeerReport(registration, completeness(response.appliedIndex(), lastLogIndex));
     }
 
-    /**
-     * @param lastLogIndex of the Raft log; negative: there is no entry
-     */
+    /** Classifies a peer's copy. A negative last log index means that the log is empty. */
     static Completeness completeness(long appliedIndex, long lastLogIndex) {
         if (lastLogIndex < 0) {
             return Completeness.NOTHING_STORED;

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** Events by entity and in the global order. */
+/** Stores the journal's events, indexed by entity and by global order. */
 final class EventTable {
     private static final String NEWEST_OFFSET_KEY = "newest-offset";
 
@@ -43,7 +43,7 @@ final class EventTable {
         return store.counter(NEWEST_OFFSET_KEY);
     }
 
-    /** Why the events can not be stored, or empty. */
+    /** Returns the rejection if the events cannot be stored. */
     Optional<JournalReply> validate(Command.Append append) {
         var id = append.persistenceId();
         if (append.events().isEmpty() || id.indexOf('\0') >= 0 || id.length() > MAX_ID_LENGTH) {
@@ -60,8 +60,8 @@ final class EventTable {
             }
             previousSequenceNr = event.sequenceNr();
         }
-        // Not "== highest + 1": Pekko skips the number of a rejected event. A second writer starts
-        // from what it once replayed, so it always comes too low.
+        // Gaps are allowed, because Pekko skips the sequence number of a rejected event. A stale
+        // writer is still detected: it has missed some events, so its next number is too low.
         long highestSequenceNr = highestSequenceNr(append.persistenceId());
         return append.events().getFirst().sequenceNr() <= highestSequenceNr
                 ? Optional.of(new JournalReply.Conflict(highestSequenceNr))

@@ -9,12 +9,14 @@ import java.util.UUID;
 import java.util.function.Supplier;
 
 /**
- * Who booted, who may found a cluster, who joined one: the rules of {@link
- * dev.belay.cluster.ClusterFormation}.
+ * Implements {@link dev.belay.cluster.ClusterFormation}, which decides whether a node may create
+ * ("found") a new Pekko cluster. The table records whether each node's latest process has only
+ * booted, has founded a cluster, or has joined a cluster. Founding is allowed only if a majority of
+ * the voters have booted but not joined. Each founding starts a new <em>generation</em>.
  *
- * <p>A boot counts only while no cluster was founded after it. Without that, two of three voters
- * that booted together with the founder would still be a majority "booted and not joined", and
- * another founder would be let through before they joined the first.
+ * <p>A founding invalidates all earlier boots. Suppose that three voters boot together and the
+ * first creates a cluster. Until the other two join it, they would otherwise still be a majority
+ * and could create a second cluster.
  */
 final class FormationTable {
     private static final String GENERATION_KEY = "generation";
@@ -27,8 +29,9 @@ final class FormationTable {
     }
 
     /**
-     * A node's newest process. Its {@code generation} is that of its boot, or the one that it
-     * founded or joined.
+     * A node's latest process.
+     * @param runId identifies the process
+     * @param generation the cluster generation when the process entered its current phase
      */
     private record NodeProcess(UUID runId, Phase phase, long generation, List<UUID> earlierRunIds) {}
 
@@ -36,7 +39,8 @@ final class FormationTable {
     private final Supplier<Collection<String>> voters;
 
     /**
-     * @param voters the names of the nodes that vote, by the entries that were applied
+     * Creates the table.
+     * @param voters supplies the names of the voting nodes as of the last applied entry
      */
     FormationTable(JournalStore store, Supplier<Collection<String>> voters) {
         this.store = store;
@@ -49,7 +53,7 @@ final class FormationTable {
 
     void recordBoot(String node, UUID runId) {
         var latestProcess = findProcess(node);
-        // A late repeat of an earlier process says nothing about the newest one.
+        // Ignore duplicates, including delayed retries from an earlier process.
         if (latestProcess.isPresent()
                 && (latestProcess.get().runId().equals(runId) || latestProcess.get().earlierRunIds().contains(runId))) {
             return;
@@ -73,7 +77,7 @@ final class FormationTable {
         var process = latestProcess.get();
         return switch (process.phase()) {
             case JOINED -> new JournalReply.FoundingRefused(node + " joined already");
-            // The same founder asks again because the answer got lost.
+            // The founder is retrying because the reply was lost.
             case FOUNDED ->
                     process.generation() == generation()
                             ? new JournalReply.FoundingGranted(generation())

@@ -1,4 +1,4 @@
 package dev.belay.persistence.raft;
 
-/** An event in the global order, still serialized. */
+/** A serialized event and its offset in the history, the ordered list of all entities' events. */
 record HistoryEntry(long offset, String persistenceId, StoredEvent event) {}

@@ -28,12 +28,12 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes requests to the leader, whoever that is, within a bounded time.
+ * Sends journal requests to the current Raft leader and completes them within a bounded time.
  *
- * <p>Why not Ratis' own retry: it stays with a silent leader for its whole time-out and keeps
- * requests in one ordered window so that one stuck request holds up all. Here every request goes
- * its own way, a voter's own knowledge of a new leader moves all waiting requests over at once, and
- * the state machine knows a request's twins by their id.
+ * <p>This class does its own retries. Ratis would wait for its full timeout when the leader is
+ * unresponsive, and would let one stuck request block all later requests. Here, requests are
+ * independent, and all pending requests are redirected as soon as the local voter sees a new
+ * leader. The state machine detects duplicates by request ID.
  */
 final class JournalClient implements AutoCloseable {
     private static final Duration MIN_RECONNECT_INTERVAL = Duration.ofMillis(200);
@@ -43,10 +43,10 @@ final class JournalClient implements AutoCloseable {
     private final RaftPeerId self;
     private final VoterConfiguration configuredVoters;
 
-    /** What the newest leader told that this node heard: whom Raft has for voters. */
+    /** The latest Raft configuration that this node has received. */
     private volatile VoterConfiguration configuration;
 
-    /** Whom to ask: the voters of the settings, and those that Raft has. */
+    /** The voters to contact: those in the settings and those in the latest configuration. */
     private volatile List<RaftPeerId> voters;
 
     private final JournalSettings settings;
@@ -58,12 +58,14 @@ final class JournalClient implements AutoCloseable {
             new ScheduledThreadPoolExecutor(
                     1, Thread.ofPlatform().name("journal-timer").daemon().factory());
 
-    /** Never shut down: it holds nothing while nothing runs, and late answers still need it. */
+    /**
+     * Never shut down, because it holds no resources while idle, and late responses still need it.
+     */
     private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
 
     private volatile @Nullable RaftPeerId leader;
 
-    /** The newest term in which somebody was said to lead. Only a node without a vote needs it. */
+    /** The latest term for which a voter has reported a leader. */
     private volatile long leaderTerm;
 
     private volatile long lastQuorumContactNanos = System.nanoTime() - Duration.ofDays(1).toNanos();
@@ -85,7 +87,10 @@ final class JournalClient implements AutoCloseable {
                         .build();
     }
 
-    /** Fails with {@link JournalException.OutcomeUnknown} after the request time-out. */
+    /**
+     * Submits a command. Fails with {@link JournalException.OutcomeUnknown} after the request
+     * timeout.
+     */
     CompletableFuture<byte[]> write(byte[] command) {
         if (command.length > RatisConfig.MAX_COMMAND_BYTES) {
             return CompletableFuture.failedFuture(
@@ -97,8 +102,8 @@ final class JournalClient implements AutoCloseable {
     }
 
     /**
-     * Takes a request of {@link VoterRequestHandler} to the leader that changes something. Fails with {@link
-     * JournalException.OutcomeUnknown} after the request time-out.
+     * Sends a mutating {@link VoterRequestHandler} request to the leader. Fails with {@link
+     * JournalException.OutcomeUnknown} after the request timeout.
      */
     CompletableFuture<byte[]> sendToLeader(byte[] request) {
         return startWrite(request)
@@ -111,8 +116,8 @@ final class JournalClient implements AutoCloseable {
     }
 
     /**
-     * Reads what every write holds that was acknowledged before. Fails with {@link
-     * JournalException.Unavailable} after the request time-out.
+     * Performs a read that reflects all previously acknowledged writes. Fails with {@link
+     * JournalException.Unavailable} after the request timeout.
      */
     CompletableFuture<byte[]> read(byte[] query) {
         var read = new QuorumRead(this, query, settings.requestTimeout());
@@ -126,7 +131,7 @@ final class JournalClient implements AutoCloseable {
                 });
     }
 
-    /** Whom Raft has for voters, by the leader that a majority confirmed. */
+    /** Returns the voter configuration of the leader, as confirmed by a majority. */
     CompletableFuture<VoterConfiguration> resolveVoters(byte[] query) {
         var read = new QuorumRead(this, query, settings.requestTimeout());
         pendingReads.add(read);
@@ -141,7 +146,7 @@ final class JournalClient implements AutoCloseable {
         return write.result().whenCompleteAsync((_, _) -> pendingWrites.remove(write), executor);
     }
 
-    /** A new leader: requests that wait for another one ask it now. */
+    /** Records the leader, and redirects pending requests if it has changed. */
     void setLeader(RaftPeerId newLeader) {
         if (!newLeader.equals(leader)) {
             leader = newLeader;
@@ -154,7 +159,10 @@ final class JournalClient implements AutoCloseable {
         return leader;
     }
 
-    /** Whom to ask first, or after {@code failedVoter} did not help. */
+    /**
+     * Returns the voter to try next.
+     * @param failedVoter the voter whose attempt has just failed, or null for the first attempt
+     */
     RaftPeerId chooseTarget(@Nullable RaftPeerId failedVoter) {
         var currentLeader = knownLeader();
         if (currentLeader != null && !currentLeader.equals(failedVoter)) {
@@ -168,8 +176,8 @@ final class JournalClient implements AutoCloseable {
     }
 
     /**
-     * The leader, as far as this node knows. A voter whose disk stands still does not hear who
-     * leads after itself, so it does not count as the leader any more.
+     * Returns the last known leader, or null if that is the local voter and its disk is stalled. A
+     * stalled leader does not notice when it is replaced.
      */
     private @Nullable RaftPeerId knownLeader() {
         boolean isStalled = localVoter.map(VoterPeer::isDiskStalled).orElse(false);
@@ -177,9 +185,9 @@ final class JournalClient implements AutoCloseable {
     }
 
     /**
-     * Whom to ask after a voter could not take a write: the leader again if this node's own voter
-     * knows of one, which may be too new to be ready. Going round the voters instead would end in
-     * waiting for the one that is lost.
+     * Returns the voter to try after a write was refused. If the local voter knows of a leader,
+     * that leader is tried again, because it may be newly elected and not ready yet. Cycling
+     * through the voters instead would waste a timeout on the previous, failed leader.
      */
     RaftPeerId chooseTargetAfterRefusal(RaftPeerId refusingVoter) {
         var currentLeader = knownLeader();
@@ -187,17 +195,17 @@ final class JournalClient implements AutoCloseable {
     }
 
     /**
-     * What a voter said to a read.
-     *
-     * @param term the newest that it knows of
-     * @param leaderTerm the term in which it led; 0: it did not
-     * @param configuration if it led: whom Raft had for voters at that time
-     * @param reply if it led: out of its copy
+     * One voter's response to a read.
+     * @param term the latest term that the voter has seen
+     * @param leaderTerm the term in which the voter responded as leader, or 0 if it was not the
+     * leader
+     * @param configuration the Raft configuration at that time; valid only for a leader
+     * @param reply the query result; valid only for a leader
      */
     @SuppressWarnings("ArrayRecordComponent")
     record ReadResult(long term, long leaderTerm, VoterConfiguration configuration, byte[] reply) {}
 
-    /** Asks a voter what it has to say to a query, once. */
+    /** Sends a query to one voter, without retries. */
     CompletableFuture<ReadResult> readResult(RaftPeerId voter, byte[] query) {
         return requestRead(voter, ReadWithVotersCodec.encodeRequest(query))
                 .thenCompose(read -> {
@@ -230,7 +238,10 @@ final class JournalClient implements AutoCloseable {
                 });
     }
 
-    /** Hears whom Raft has for voters, so that the next requests go to them, too. */
+    /**
+     * Records a Raft configuration unless it is outdated, so that later requests also reach its
+     * voters.
+     */
     synchronized void updateConfiguration(VoterConfiguration newConfiguration) {
         if (newConfiguration.logIndex() >= configuration.logIndex() && !newConfiguration.current().isEmpty()) {
             configuration = newConfiguration;
@@ -248,7 +259,10 @@ final class JournalClient implements AutoCloseable {
                 .toList();
     }
 
-    /** A node without a vote learns who leads from those who have one. */
+    /**
+     * Updates the known leader from a voter's response. A non-voter has no other way to find the
+     * leader.
+     */
     private void updateLeaderFrom(RaftPeerId voter, VoterResponse.Read read) {
         if ((localVoter.isEmpty() || settings.hasDynamicVoters())
                 && read.term() >= leaderTerm
@@ -256,7 +270,7 @@ final class JournalClient implements AutoCloseable {
             leaderTerm = read.term();
             var reportedLeader = RaftPeerId.valueOf(read.leader());
             if (settings.hasDynamicVoters() && !voters.contains(reportedLeader)) {
-                // Its address comes with the voters that this one knows.
+                // The new leader's address is in the responding voter's configuration.
                 var _ = fetchConfiguration(voter).thenRun(() -> setLeader(reportedLeader));
             } else {
                 setLeader(reportedLeader);
@@ -264,7 +278,7 @@ final class JournalClient implements AutoCloseable {
         }
     }
 
-    /** Asks another voter whom it knows to vote, where that changes. */
+    /** Fetches another voter's Raft configuration. Used only with dynamic membership. */
     CompletableFuture<Void> fetchConfiguration(RaftPeerId voter) {
         return send(voter, VoterRequestHandler.configuration())
                 .thenAccept(response -> {
@@ -274,24 +288,25 @@ final class JournalClient implements AutoCloseable {
                 });
     }
 
-    /** Fails unless a voter with just this id runs at its address. */
+    /** Fails unless a voter with exactly this ID is running at its address. */
     CompletableFuture<VoterResponse> ping(RaftPeerId voter) {
         return send(voter, VoterRequestHandler.configuration(voter.toString()));
     }
 
-    /** Makes addresses known under which voters answer that are none yet. */
+    /** Registers the addresses of prospective voters, so that they can be contacted. */
     void addPeerAddresses(Map<String, String> addresses) {
         ratisClient.getClientRpc().addRaftPeers(RatisConfig.peers(VoterConfiguration.of(addresses)));
     }
 
     /**
-     * Whether those others and this node's voter are a majority of the voters, as far as this node
-     * knows them.
+     * Returns whether the given voters and the local voter form a majority, according to local
+     * state.
      */
     boolean isMajorityWithSelf(Set<RaftPeerId> otherVoters) {
         return settings.hasDynamicVoters()
                 ? isMajorityWithSelf(configuration, otherVoters)
-                        // A journal may be older than the list of nodes beside it.
+                        // Check both, because the Raft configuration may be older than the node
+                        // list from which the settings were built.
                         && isMajorityWithSelf(configuredVoters, otherVoters)
                 : otherVoters.size() >= voters.size() / 2;
     }
@@ -301,7 +316,7 @@ final class JournalClient implements AutoCloseable {
                 id -> id.equals(self.toString()) || otherVoters.contains(RaftPeerId.valueOf(id)));
     }
 
-    /** What a voter's own copy says to a query, whether or not it leads. */
+    /** Queries a voter's local copy of the journal, whether or not that voter is the leader. */
     CompletableFuture<byte[]> queryLocalCopy(RaftPeerId voter, byte[] query) {
         return send(voter, VoterRequestHandler.localRead(query))
                 .thenApply(response -> {
@@ -313,7 +328,10 @@ final class JournalClient implements AutoCloseable {
                 });
     }
 
-    /** The same, and how much of what that voter stored is in its copy. */
+    /**
+     * Queries a voter's local copy. The response also shows how much of its log the voter has
+     * applied.
+     */
     CompletableFuture<VoterResponse.LogState> queryWithLogState(RaftPeerId voter, byte[] query) {
         return send(voter, VoterRequestHandler.logState(query))
                 .thenApply(response -> {
@@ -326,8 +344,10 @@ final class JournalClient implements AutoCloseable {
     }
 
     /**
-     * Tells a voter how old another one is, and hears how old it was remembered to be. One that has
-     * no journal remembers nothing, nor does one of an earlier version.
+     * Sends a voter's age to another voter. The age is a counter used to detect rollbacks (see
+     * {@link VoterAges}).
+     * @return the age that the recipient had on record, or 0 if the recipient has no journal or
+     * runs an older version
      */
     CompletableFuture<Long> exchangeAge(RaftPeerId recipient, String reportedVoter, long age) {
         return send(recipient, VoterRequestHandler.reportAge(reportedVoter, age))
@@ -348,7 +368,9 @@ final class JournalClient implements AutoCloseable {
                 });
     }
 
-    /** Puts a request to a voter, once; the answer may be that somebody else is the leader. */
+    /**
+     * Sends a request to one voter, without retries. The response may be a redirect to the leader.
+     */
     CompletableFuture<VoterResponse> send(RaftPeerId voter, byte[] bytes) {
         var content = ByteString.copyFrom(bytes);
         if (localVoter.isPresent() && voter.equals(self)) {
@@ -366,7 +388,7 @@ final class JournalClient implements AutoCloseable {
         var reply = ratisClient.getClientRpc().sendRequestAsyncUnordered(request);
         var _ =
                 reply.whenComplete((_, failure) -> {
-                    // A voter that has no journal yet says so on a connection that works.
+                    // A "no journal yet" error shows that the connection works.
                     if (failure != null && !EmptyVoterCheck.isNoJournalError(failure)) {
                         execute(() -> reconnect(voter, failure));
                     }
@@ -382,10 +404,9 @@ final class JournalClient implements AutoCloseable {
     }
 
     /**
-     * Gives up a connection that is dead, or was silent for the time of an attempt, so that the
-     * next try opens a new one. Ratis has the new one ready at once, but returns only when the old
-     * one is closed, which takes seconds when the other side is silent; and all that was under way
-     * on the old one fails, too.
+     * Replaces a connection that has failed or timed out. The new connection is available
+     * immediately, but this method blocks until the old connection is closed, which takes seconds
+     * if the voter is unresponsive. All requests on the old connection fail.
      */
     private void reconnect(RaftPeerId voter, Throwable cause) {
         long now = System.nanoTime();
@@ -412,12 +433,12 @@ final class JournalClient implements AutoCloseable {
         return voters.stream().filter(voter -> !voter.equals(self)).toList();
     }
 
-    /** The ids of all whose votes count, as far as this node knows. */
+    /** Returns the voter IDs in the latest known Raft configuration. */
     Set<String> voterIds() {
         return configuration.allVoterIds();
     }
 
-    /** How long ago a majority last answered a request of this node. */
+    /** Returns the time since a majority last replied to this node. */
     Duration sinceQuorum() {
         return Duration.ofNanos(System.nanoTime() - lastQuorumContactNanos);
     }
@@ -426,7 +447,7 @@ final class JournalClient implements AutoCloseable {
         return settings.attemptTimeout();
     }
 
-    /** Runs a task after a while, but never once this is closed. */
+    /** Runs a task after a delay, unless this client is closed by then. */
     Future<?> schedule(Duration delay, Runnable task) {
         try {
             return timer.schedule(() -> execute(task), delay.toNanos(), TimeUnit.NANOSECONDS);

@@ -13,10 +13,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Whether the disk with the journal's folder is quick enough. Each vote and each write waits for an
- * fsync, several one after the other until a new leader answers. With 50 ms each the loss of a
- * leader stalls everybody for 1.5 s instead of 0.6 s; with 100 ms elections may go on and on, and
- * leases end.
+ * Checks that the journal's disk is fast enough for Raft. Every vote and every write waits for an
+ * fsync, and a leader change needs several fsyncs in sequence. At 50 ms per fsync, losing the
+ * leader stalls the cluster for 1.5 s instead of 0.6 s. At 100 ms, elections may repeat
+ * indefinitely, and leases expire.
  */
 public final class JournalDiskLatency {
     public static final Duration MAX_FSYNC_LATENCY = Duration.ofMillis(20);
@@ -27,17 +27,17 @@ public final class JournalDiskLatency {
 
     private JournalDiskLatency() {}
 
-    /** Warns of a slow disk. This takes as long as some writes do. */
+    /** Logs a warning if the disk is slow. This method blocks while it measures. */
     static void warnIfSlow(Path directory) {
         try {
             slowDiskWarning(directory, measureInDirectory(directory)).ifPresent(LOG::warn);
         } catch (IOException e) {
-            // Whoever uses the folder hears of it, and says so.
+            // The journal reports an unusable directory when it opens that directory.
             LOG.debug("Cannot measure fsync latency in {}", directory, e);
         }
     }
 
-    /** What an operator is to know of a disk that needs so long; empty: it is quick enough. */
+    /** Returns a warning for the operator, or empty if the latency is acceptable. */
     static Optional<String> slowDiskWarning(Path directory, Duration fsyncLatency) {
         return fsyncLatency.compareTo(MAX_FSYNC_LATENCY) <= 0
                 ? Optional.empty()
@@ -56,7 +56,7 @@ public final class JournalDiskLatency {
         }
     }
 
-    /** How long a small write to this file takes until it is durable: the median of a few. */
+    /** Returns the median time to fsync a small write to the file. */
     public static Duration measureFsync(Path file) throws IOException {
         try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
             var times = new long[SAMPLE_COUNT];

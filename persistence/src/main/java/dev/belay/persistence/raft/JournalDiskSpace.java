@@ -8,16 +8,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Whether the disk with the journal's folder has room. A voter on a full disk can not store what it
- * is to acknowledge: it ends, and waits at its next start until there is room.
+ * Checks the free space on the journal's disk. A voter with a full disk cannot store the entries
+ * that it must acknowledge, so it exits, and waits for free space at its next start.
  */
 final class JournalDiskSpace {
     /**
-     * How many free bytes a start needs: for a log file, a store, and a snapshot's first chunks.
+     * Enough for a Raft log segment, the {@link JournalStore} file, and the first chunks of a
+     * snapshot.
      */
     private static final long MIN_BYTES_TO_START = 16 << 20;
 
-    /** If fewer bytes than this are free, the next log file may be the last. */
+    /** Below this threshold, the next log segment may be the last that fits. */
     private static final long LOW_SPACE_BYTES = 4 << 20;
 
     private static final Logger LOG = LoggerFactory.getLogger(JournalDiskSpace.class);
@@ -29,17 +30,19 @@ final class JournalDiskSpace {
         this.directory = directory;
     }
 
-    /** Why a voter can not start here; empty: it can. */
+    /** Returns a message if there is too little space to start a voter. */
     Optional<String> startupProblem() {
         return checkFreeSpace(MIN_BYTES_TO_START);
     }
 
-    /** Why a voter that runs may have to end soon; empty: nothing of that kind is known. */
+    /** Returns a message if a running voter may soon run out of space. */
     Optional<String> lowSpaceProblem() {
         return checkFreeSpace(LOW_SPACE_BYTES);
     }
 
-    /** Warns once each time that room gets scarce. To be called again and again, by one thread. */
+    /**
+     * Logs one warning each time space becomes low. Call this periodically from a single thread.
+     */
     void warnIfLow() {
         var problem = lowSpaceProblem();
         if (problem.isPresent() && !hasWarned) {
@@ -52,12 +55,12 @@ final class JournalDiskSpace {
         long freeBytes;
         try {
             if (Files.notExists(directory)) {
-                // This is not done each time: it would wait for a disk that stands still.
+                // Creating the directory unconditionally would block on a stalled disk.
                 Files.createDirectories(directory);
             }
             freeBytes = freeBytes();
         } catch (IOException _) {
-            // Whoever uses the folder hears of it, and says so.
+            // The journal reports an unusable directory when it opens that directory.
             return Optional.empty();
         }
         return freeBytes >= requiredBytes
@@ -68,15 +71,16 @@ final class JournalDiskSpace {
     }
 
     /**
-     * The free bytes, by one call to the kernel. A file store first reads the table of all mounts,
-     * so it is asked only when the call finds nothing, which may also mean that nobody could look.
+     * Returns the free space. {@code ImageFile.getUsableSpace} is cheap, but returns zero both for
+     * a full disk and on error. Only then does this method use a {@code FileStore}, which reads the
+     * entire mount table.
      */
     private long freeBytes() throws IOException {
         long freeBytes = directory.toFile().getUsableSpace();
         return freeBytes > 0 ? freeBytes : Files.getFileStore(directory).getUsableSpace();
     }
 
-    /** What is said when a write failed for want of room; empty: it failed for another reason. */
+    /** Returns a message for the operator if the failure was caused by a full disk. */
     Optional<String> diskFullMessage(Throwable failure) {
         for (var cause = failure; cause != null; cause = cause.getCause()) {
             if (String.valueOf(cause.getMessage()).contains("No space left on device")) {

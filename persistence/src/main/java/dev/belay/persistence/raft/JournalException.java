@@ -1,6 +1,6 @@
 package dev.belay.persistence.raft;
 
-/** The journal did not do what it was asked. */
+/** Thrown when a journal request fails. */
 public sealed class JournalException extends RuntimeException {
     JournalException(String message) {
         super(message);
@@ -11,8 +11,8 @@ public sealed class JournalException extends RuntimeException {
     }
 
     /**
-     * No answer in time. The write may have been stored, may be stored yet, or never: only a replay
-     * tells.
+     * A write timed out. It may already have been stored, or may be stored later. Only replaying
+     * the entity's events reveals the outcome.
      */
     public static final class OutcomeUnknown extends JournalException {
         OutcomeUnknown(String message, Throwable cause) {
@@ -20,28 +20,28 @@ public sealed class JournalException extends RuntimeException {
         }
     }
 
-    /** No quorum answered a read in time. Nothing is known. */
+    /** No quorum replied to a read in time. */
     public static final class Unavailable extends JournalException {
         Unavailable(String message, Throwable cause) {
             super(message, cause);
         }
     }
 
-    /** The sequence number is taken: another writer of this entity was faster. Nothing stored. */
+    /** Another writer of this entity has already used the sequence number. Nothing was stored. */
     public static final class SequenceConflict extends JournalException {
         SequenceConflict(String message) {
             super(message);
         }
     }
 
-    /** A guard of the event does not hold (safety.md 3). Nothing stored. */
+    /** A precondition of the event does not hold (safety.md 3). Nothing was stored. */
     public static final class GuardRefused extends JournalException {
         GuardRefused(String message) {
             super(message);
         }
     }
 
-    /** The request can not be stored or understood, now or later. Nothing stored. */
+    /** The journal rejected the request as invalid. Nothing was stored. */
     public static final class Refused extends JournalException {
         Refused(String message) {
             super(message);

@@ -10,8 +10,8 @@ import org.apache.pekko.actor.typed.javadsl.Adapter;
 import org.apache.pekko.serialization.SerializationExtension;
 
 /**
- * Where an actor system finds the node's journal. The journal is older than the system: main hands
- * it over with {@link JournalSetup}, and closes it after the system has ended.
+ * Gives an actor system access to the node's journal. The journal outlives the system: the node
+ * passes it in through {@link JournalSetup}, and closes it after the system terminates.
  */
 public final class JournalExtension implements Extension {
     private static final Id ID = new Id();
@@ -39,17 +39,17 @@ public final class JournalExtension implements Extension {
         return ID.get(system);
     }
 
-    /** The journal itself, which also answers for leases and formation. */
+    /** Returns the journal, which also handles leases and cluster formation. */
     public RaftJournal journal() {
         return journal;
     }
 
-    /** The events of all of Belay's entities in one order. */
+    /** Returns the events of all entities in global order. */
     public JournalFeed feed() {
         return feed;
     }
 
-    /** Tells Pekko how to make the extension. */
+    /** The ID through which Pekko creates the extension. */
     public static final class Id extends AbstractExtensionId<JournalExtension>
             implements ExtensionIdProvider {
         @Override

@@ -4,8 +4,8 @@ import dev.belay.persistence.raft.WireReader.MalformedException;
 import java.util.Collection;
 
 /**
- * What each command does and each query answers, on one store. No clock, no chance, nothing but the
- * store and the command: all voters come to the same state.
+ * Applies commands to a {@link JournalStore} and evaluates queries against it. The logic is
+ * deterministic, with no clocks or randomness, so all voters reach the same state.
  */
 final class JournalLogic {
     private final EventTable events;
@@ -17,7 +17,8 @@ final class JournalLogic {
     private final VersionTable versionTable;
 
     /**
-     * @param configuredVoters the names of those in the settings, unless others were elected
+     * Creates the logic for a store.
+     * @param configuredVoters the voter names to use until {@link #setVoters} records a membership
      */
     JournalLogic(JournalStore store, Collection<String> configuredVoters) {
         events = new EventTable(store);
@@ -37,10 +38,9 @@ final class JournalLogic {
     }
 
     /**
-     * Applies the entry at this Raft index, and returns the encoded answer.
-     *
-     * @throws UnknownCommandException when the bytes are no command of this build. Nothing has
-     *     changed then
+     * Applies the entry at the given Raft index, and returns the encoded reply.
+     * @throws UnknownCommandException if this build cannot decode the command; the store is then
+     * unchanged
      */
     byte[] apply(long index, byte[] command) {
         CommandCodec.Request request;
@@ -106,7 +106,10 @@ final class JournalLogic {
         };
     }
 
-    /** Applies an entry of Raft's own: who votes from now on, where that changes. */
+    /**
+     * Records the voters that are listed in a Raft configuration entry. Used only with dynamic
+     * membership.
+     */
     void setVoters(Collection<String> ids) {
         voterTable.setVoters(ids);
     }

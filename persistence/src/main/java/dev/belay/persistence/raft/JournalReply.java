@@ -10,10 +10,10 @@ import java.util.List;
 sealed interface JournalReply {
     record Done() implements JournalReply {}
 
-    /** The sequence number is taken: somebody else wrote. Nothing was stored. */
+    /** Another writer has already used the sequence number. Nothing was stored. */
     record Conflict(long highestSequenceNr) implements JournalReply {}
 
-    /** A guard does not hold. Nothing was stored. */
+    /** A precondition of the append does not hold. Nothing was stored. */
     record GuardRefused(String reason) implements JournalReply {}
 
     record FoundingGranted(long generation) implements JournalReply {}
@@ -34,12 +34,15 @@ sealed interface JournalReply {
     record History(List<HistoryEntry> entries) implements JournalReply {}
 
     /**
-     * @param version the cluster's
+     * The journal's overall state.
+     * @param newestOffset the offset of the newest event across all entities
+     * @param generation a counter that increases whenever a new Pekko cluster is formed
+     * @param version the cluster version
      */
     record Status(long newestOffset, long generation, int version) implements JournalReply {}
 
     record VoterRegistration(VoterTable.Registration registration) implements JournalReply {}
 
-    /** The request is not one of this version's. Nothing was stored. */
+    /** The request is not valid in this version. Nothing was stored. */
     record Malformed(String reason) implements JournalReply {}
 }

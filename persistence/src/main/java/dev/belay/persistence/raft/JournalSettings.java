@@ -6,18 +6,18 @@ import java.time.Duration;
 import java.util.Map;
 
 /**
- * How this node takes part in the journal.
- *
- * @param node this node's name, or its Raft id where voters come and go; it is a voter if {@code
- *     voters} has it
- * @param voters name → {@code host:port} of every voter's Raft port, the same on all nodes
- * @param bootstrapMode how this node comes to its vote
- * @param directory where a voter keeps log, store and snapshots
- * @param electionTimeoutMin a follower that hears nothing for a random time from here …
- * @param electionTimeoutMax … to here stands for election
- * @param attemptTimeout how long one voter is waited for before the next is asked
- * @param requestTimeout after this a write's outcome is unknown, and a read failed
- * @param snapshotThreshold Raft entries between two snapshot files
+ * This node's settings for the Raft journal.
+ * @param node this node's name, or its Raft ID if membership is dynamic; the node is a voter if
+ * {@code voters} contains it
+ * @param voters the {@code host:port} of each voter's Raft port, by name; identical on all nodes
+ * @param bootstrapMode how this node becomes a voter
+ * @param directory where a voter keeps its log, store and snapshots
+ * @param electionTimeoutMin the lower bound of Raft's randomized election timeout
+ * @param electionTimeoutMax the upper bound of that timeout
+ * @param attemptTimeout how long to wait for one voter before trying the next
+ * @param requestTimeout the limit for all attempts together. When it expires, a read fails and a
+ * write is reported as having an unknown outcome.
+ * @param snapshotThreshold the number of Raft entries between snapshots
  */
 @RecordBuilder
 public record JournalSettings(
@@ -31,13 +31,13 @@ public record JournalSettings(
         Duration requestTimeout,
         long snapshotThreshold) {
 
-    /** How a voter without a log comes to one. */
+    /** Specifies how a voter without a log joins the Raft group. */
     public enum BootstrapMode {
-        /** The settings name the same voters on all nodes, for ever. */
+        /** Membership is static: the settings of all nodes list the same voters. */
         STATIC,
-        /** This node founds the journal, alone. Others may get votes later. */
+        /** This node creates the journal as its only voter. More voters may be added later. */
         CREATE,
-        /** Voters come and go: the leader counts this one when it is there, see VoterStep. */
+        /** This node waits for the leader to add it as a voter. See {@link VoterChangePlanner}. */
         JOIN
     }
 
@@ -57,7 +57,7 @@ public record JournalSettings(
         }
     }
 
-    /** Settings with the default times. */
+    /** Returns settings with the default timeouts. */
     public static JournalSettings of(String node, Map<String, String> voters, Path directory) {
         return new JournalSettings(
                 node,
@@ -71,7 +71,6 @@ public record JournalSettings(
                 20_000);
     }
 
-    /** The same with other election time-outs. */
     public JournalSettings withElectionTimeouts(Duration min, Duration max) {
         return JournalSettingsBuilder.builder(this)
                 .electionTimeoutMin(min)
@@ -79,7 +78,6 @@ public record JournalSettings(
                 .build();
     }
 
-    /** The same with other time-outs of one attempt and of a whole request. */
     public JournalSettings withRequestTimeouts(Duration attempt, Duration request) {
         return JournalSettingsBuilder.builder(this)
                 .attemptTimeout(attempt)
@@ -87,17 +85,15 @@ public record JournalSettings(
                 .build();
     }
 
-    /** The same with another number of entries between snapshot files. */
     public JournalSettings withSnapshotThreshold(long entries) {
         return JournalSettingsBuilder.builder(this).snapshotThreshold(entries).build();
     }
 
-    /** The same for a journal whose voters come and go. */
     public JournalSettings withBootstrapMode(BootstrapMode mode) {
         return JournalSettingsBuilder.builder(this).bootstrapMode(mode).build();
     }
 
-    /** Whether voters may be others than the settings name. */
+    /** Returns whether the actual voters may differ from those in these settings. */
     boolean hasDynamicVoters() {
         return bootstrapMode != BootstrapMode.STATIC;
     }

@@ -34,27 +34,28 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The voter's side of the journal: applies committed Raft entries to the {@link JournalStore}, one
- * by one, and answers queries.
+ * The Raft state machine of a voter. It applies committed entries to the {@link JournalStore} in
+ * order, and serves queries.
  *
- * <p>Ratis starts to apply after its newest snapshot file, which may be older than the store. What
- * the store holds already is passed over. A store that fails is never passed over: the entry
- * throws, Ratis closes the group, and the node ends.
+ * <p>Ratis replays from its latest snapshot, which may be older than the store, so this class skips
+ * entries that are already in the store. If applying an entry fails, the voter does not continue
+ * with the next entry: Ratis closes the group, and the node exits.
  */
 final class JournalStateMachine extends BaseStateMachine {
     private static final Logger LOG = LoggerFactory.getLogger(JournalStateMachine.class);
     private static final int ENTRIES_PER_COMMIT = 256;
     private static final int BYTES_PER_COMMIT = 1 << 20;
 
-    /**
-     * Hears what happens to this voter. It is called on Ratis' threads, and must return at once.
-     */
+    /** Receives this voter's events on Ratis threads. Methods must return immediately. */
     interface Listener {
         void onAppend();
 
         void onLeader(RaftPeerId leader);
 
-        /** The leader does not count this voter, and Ratis closed the group for that. */
+        /**
+         * Reports that Ratis closed the group because this voter is not in the leader's
+         * configuration.
+         */
         void onRemovedFromVoters();
 
         void onFatal(String reason, Throwable cause);
@@ -69,14 +70,14 @@ final class JournalStateMachine extends BaseStateMachine {
     private final CachingSnapshotStorage snapshots = new CachingSnapshotStorage();
     private final SnapshotExport snapshotExport = new SnapshotExport(snapshots, this::onCorruption);
 
-    /** The store and what belongs to it are changed under the write lock. */
+    /** The store and its related state change only under the write lock. */
     private final ReadWriteLock lock = new ReentrantReadWriteLock();
 
     private @Nullable JournalStore store;
     private @Nullable JournalLogic logic;
     private boolean broken;
 
-    /** What was applied since the last commit. Only the thread that applies entries uses this. */
+    /** This field and the next are used only by the thread that applies entries. */
     private int uncommittedEntries;
 
     private int uncommittedBytes;
@@ -87,9 +88,6 @@ final class JournalStateMachine extends BaseStateMachine {
     private volatile long generation;
     private volatile int version = ClusterVersion.FIRST;
 
-    /**
-     * @param settings its voters are those of Raft, unless they come and go
-     */
     JournalStateMachine(
             VoterDirectory voterDirectory,
             VotingPermit votingPermit,
@@ -123,8 +121,8 @@ final class JournalStateMachine extends BaseStateMachine {
     }
 
     /**
-     * Ratis installs a snapshot only into a state machine that is paused. It calls this when it has
-     * received one whole, and deletes the log afterwards.
+     * Prepares for a snapshot installation. Ratis calls this after receiving a complete snapshot,
+     * and deletes the log afterward.
      */
     @Override
     public void pause() {
@@ -133,7 +131,7 @@ final class JournalStateMachine extends BaseStateMachine {
         getLifeCycle().transition(LifeCycle.State.PAUSED);
     }
 
-    /** Puts the received snapshot on the disk. Ratis itself syncs only its sum. */
+    /** Syncs the received snapshot to disk. Ratis itself syncs only the checksum file. */
     private void syncSnapshot() {
         try {
             RaftFileSync.syncRecursively(receivedSnapshotDirectory());
@@ -219,7 +217,7 @@ final class JournalStateMachine extends BaseStateMachine {
         return reply;
     }
 
-    /** An entry that is Raft's own (a new leader, a new configuration). */
+    /** Records an internal Raft entry, such as a leader or configuration change, as applied. */
     @Override
     public void notifyTermIndexUpdated(long term, long index) {
         var termIndex = TermIndex.valueOf(term, index);
@@ -232,7 +230,10 @@ final class JournalStateMachine extends BaseStateMachine {
         }
     }
 
-    /** Ratis tells this before it tells that the entry is applied, of each such entry. */
+    /**
+     * Records new voters. Ratis calls this for each configuration entry before reporting that entry
+     * as applied.
+     */
     @Override
     public void notifyConfigurationChanged(
             long term, long index, RaftConfigurationProto configuration) {
@@ -254,13 +255,16 @@ final class JournalStateMachine extends BaseStateMachine {
         version = Objects.requireNonNull(logic).version();
     }
 
-    /** Runs a change alone. A failure leaves half a change in memory: the store is given up. */
+    /**
+     * Runs a change exclusively. A failure may leave the change partly applied, so the store is
+     * then discarded.
+     */
     private <T> T withWriteLock(Function<JournalStore, T> change) {
         lock.writeLock().lock();
         try {
             return change.apply(requireOpenStore());
         } catch (UnknownCommandException e) {
-            // The store is whole: nothing has changed.
+            // The store is intact, because nothing has changed.
             listener.onFatal(String.valueOf(e.getMessage()), e);
             throw e;
         } catch (RuntimeException e) {
@@ -272,9 +276,8 @@ final class JournalStateMachine extends BaseStateMachine {
     }
 
     /**
-     * Commits in the thread that applies entries, so nobody changes anything meanwhile. But all may
-     * read: on a disk that stands still a commit takes as long as that, and leases are renewed by
-     * reading.
+     * Commits the store. The read lock suffices, because the calling thread is the only writer.
+     * Taking the write lock would let a stalled disk block all reads, including lease renewals.
      */
     private void commit() {
         RuntimeException failure;
@@ -313,13 +316,13 @@ final class JournalStateMachine extends BaseStateMachine {
         listener.onFatal("The cluster log store failed", cause);
     }
 
-    /** Answers what other nodes ask of this voter, see {@link VoterRequestHandler}. */
+    /** Handles a request from another node. See {@link VoterRequestHandler}. */
     @Override
     public CompletableFuture<Message> queryStale(Message request, long minIndex) {
         return handle(request.getContent()).thenApply(reply -> message(reply.toBytes()));
     }
 
-    /** The same for this node's own requests. */
+    /** Handles a request. The local client calls this method directly, bypassing Ratis. */
     CompletableFuture<VoterResponse> handle(ByteString request) {
         try {
             return Objects.requireNonNull(requestHandler).handle(request);
@@ -344,8 +347,7 @@ final class JournalStateMachine extends BaseStateMachine {
             requireOpenStore();
             return reader.apply(Objects.requireNonNull(logic));
         } catch (MVStoreException e) {
-            // The store can not be given up here: the write lock can not be had under the read
-            // lock.
+            // The store is discarded on another thread, because the read lock cannot be upgraded.
             onCorruption(e);
             throw e;
         } finally {
@@ -353,7 +355,7 @@ final class JournalStateMachine extends BaseStateMachine {
         }
     }
 
-    /** A page that can not be read: another voter's store has it, this one must be made anew. */
+    /** Discards a store with an unreadable page, so that it is rebuilt at the next start. */
     private void onCorruption(MVStoreException cause) {
         Thread.ofVirtual()
                 .start(() -> {
@@ -371,8 +373,9 @@ final class JournalStateMachine extends BaseStateMachine {
     }
 
     /**
-     * Ratis asks again with each entry while a snapshot is due. The file is written beside the
-     * work, so that renewals do not wait for it; Ratis hears of it when it is whole.
+     * Starts writing a snapshot in the background, so that lease renewals are not delayed. While a
+     * snapshot is due, Ratis calls this method after every entry. The first call after the file is
+     * complete returns the snapshot's index.
      */
     @Override
     public long takeSnapshot() {
@@ -403,8 +406,9 @@ final class JournalStateMachine extends BaseStateMachine {
     }
 
     /**
-     * @param allGroups whether all groups are closed, as their server is; else a leader told this voter,
-     *     which stood for election, that nobody counts it
+     * Detects that this voter was removed.
+     * @param allGroups true if the whole server is closing; false if this voter started an election
+     * and the leader replied that the voter is not a member
      */
     @Override
     public void notifyServerShutdown(RoleInfoProto role, boolean allGroups) {
@@ -419,17 +423,14 @@ final class JournalStateMachine extends BaseStateMachine {
         listener.onFatal("Cannot write the Raft log", cause);
     }
 
-    /** The newest offset in this copy. */
     long newestOffset() {
         return newestOffset;
     }
 
-    /** The cluster's version in this copy. */
     int version() {
         return version;
     }
 
-    /** The newest cluster generation in this copy. */
     long generation() {
         return generation;
     }

@@ -15,12 +15,12 @@ import org.h2.mvstore.type.ByteArrayDataType;
 import org.h2.mvstore.type.StringDataType;
 
 /**
- * The journal's data on this voter's disk: one MVStore file. What the file holds is always the
- * state after some Raft entry, whose index it holds too; what it lacks is in the Raft log. So
- * nothing here is ever synced for a write: the log is.
+ * Stores the journal's state in one MVStore file on this voter's disk. The file always holds the
+ * state as of some Raft entry, along with that entry's index. Later changes can be replayed from
+ * the Raft log, so a write needs to sync only the log.
  *
- * <p>Not thread-safe: its owner lets one thread write, or many read. They may read during a {@link
- * #commit} that has nothing else beside it.
+ * <p>This class is not thread-safe: the owner must allow either one writer or many readers. Reads
+ * may overlap a {@link #commit} if no other write is in progress.
  */
 final class JournalStore implements AutoCloseable {
     private static final String TERM_KEY = "term";
@@ -43,11 +43,14 @@ final class JournalStore implements AutoCloseable {
         }
     }
 
-    /** Opens or creates. {@link MVStoreException} when the file is not a whole store. */
+    /**
+     * Opens or creates a store.
+     * @throws MVStoreException if the file is damaged
+     */
     static JournalStore open(Path file) throws IOException {
         Files.createDirectories(file.toAbsolutePath().getParent());
-        // No commit but ours: one in the middle of an entry would have it applied twice after a
-        // crash.
+        // Disable auto-commit: a commit in the middle of an entry would apply that entry twice
+        // after a crash.
         var store =
                 new MVStore.Builder()
                         .fileName(file.toString())
@@ -67,7 +70,7 @@ final class JournalStore implements AutoCloseable {
         return map;
     }
 
-    /** The last Raft entry whose effect is in here; empty in a new store. */
+    /** Returns the last applied Raft entry, or empty for a new store. */
     Optional<TermIndex> lastApplied() {
         var term = map(Table.META).get(TERM_KEY);
         var index = map(Table.META).get(INDEX_KEY);
@@ -82,7 +85,7 @@ final class JournalStore implements AutoCloseable {
         setCounter(INDEX_KEY, applied.getIndex());
     }
 
-    /** A counter in {@link Table#META}; 0 when never set. */
+    /** Returns a counter from {@link Table#META}, or 0 if it was never set. */
     long counter(String name) {
         var bytes = map(Table.META).get(name);
         return bytes == null ? 0 : new WireReader(bytes).i64();
@@ -92,24 +95,25 @@ final class JournalStore implements AutoCloseable {
         map(Table.META).put(name, new WireWriter().i64(value).toBytes());
     }
 
-    /** Hands the changes to the operating system: a dead process loses nothing from here on. */
+    /** Writes the changes to the operating system, so that they survive a process crash. */
     void commit() {
         store.commit();
     }
 
-    /** Gives the space of overwritten pages back, a little at a time. Commits. */
+    /** Commits, and reclaims some of the space of overwritten pages. */
     void compact() {
         store.compact(60, 4 << 20);
     }
 
-    /** Forces all to the disk. */
+    /** Commits and forces all data to disk. */
     void sync() {
         store.commit();
         store.sync();
     }
 
     /**
-     * The tables as they are now, readable while others go on writing. Close it, or the file grows.
+     * Returns a point-in-time view that can be read while writes continue. The file grows until the
+     * view is closed.
      */
     View view() {
         return new View();
@@ -143,7 +147,7 @@ final class JournalStore implements AutoCloseable {
         }
     }
 
-    /** A table's rows in the order of their keys, as they were when this was made. */
+    /** Iterates over a table's rows in key order, as of the iterator's creation. */
     static final class Entries implements Iterator<Map.Entry<String, byte[]>> {
         private final org.h2.mvstore.Cursor<String, byte[]> cursor;
 
@@ -168,7 +172,8 @@ final class JournalStore implements AutoCloseable {
     }
 
     /**
-     * Closes the store without what was not committed, after a failure in the middle of an entry.
+     * Closes the store and discards uncommitted changes. Used after a failure in the middle of an
+     * entry.
      */
     void closeWithoutCommit() {
         store.closeImmediately();

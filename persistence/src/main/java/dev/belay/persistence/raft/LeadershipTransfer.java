@@ -10,7 +10,7 @@ import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.server.RaftServer;
 import org.jspecify.annotations.Nullable;
 
-/** Has another voter lead instead of this one. */
+/** Transfers Raft leadership from this voter to another voter. */
 final class LeadershipTransfer {
     private final RaftServer server;
 
@@ -19,10 +19,9 @@ final class LeadershipTransfer {
     }
 
     /**
-     * Lets {@code target} lead. Ratis waits until that voter has all entries, and tells it to stand
-     * for election at once; until that has succeeded or failed, all writes are refused. If a
-     * hand-over fails at once, Ratis (3.3.0) goes on refusing them until the next election, and
-     * does not tell. So each that fails is followed by an election.
+     * Transfers leadership to the target. Ratis rejects all writes while the target catches up and
+     * starts an election. If the transfer fails immediately, Ratis 3.3.0 silently keeps rejecting
+     * writes until the next election, so this voter steps down after any failure.
      */
     CompletableFuture<Void> transferTo(RaftPeerId target, Duration timeout) {
         return transfer(target, timeout)
@@ -31,7 +30,7 @@ final class LeadershipTransfer {
                                 stepDown(timeout)
                                         .handle((_, _) -> failure)
                                         .thenCompose(CompletableFuture::failedFuture),
-                        // The thread on which it failed may hold Ratis's lock.
+                        // The thread that reports the failure may hold a Ratis lock.
                         Thread::startVirtualThread);
     }
 

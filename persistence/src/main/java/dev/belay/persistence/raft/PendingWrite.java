@@ -9,8 +9,8 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One write on its way to the leader. It may be under way to several voters at a time; the first
- * good answer counts, and all good answers are the same.
+ * Delivers one write to the Raft leader, retrying until the timeout. Attempts to several voters may
+ * overlap. The first successful response is used, because all successful responses are identical.
  */
 final class PendingWrite {
     private static final Duration RETRY_DELAY = Duration.ofMillis(30);
@@ -21,14 +21,15 @@ final class PendingWrite {
     private final Duration timeout;
     private final CompletableFuture<byte[]> result = new CompletableFuture<>();
 
-    /** Guarded by this: the newest attempt; answers of earlier ones no longer start another. */
+    /** Only a failure of the latest attempt triggers a retry. Guarded by {@code this}. */
     private int latestAttempt;
 
     private @Nullable RaftPeerId target;
     private @Nullable Throwable lastFailure;
 
     /**
-     * @param request in the form of {@link VoterRequestHandler}
+     * Creates a write without sending it.
+     * @param request a request encoded by {@link VoterRequestHandler}
      */
     PendingWrite(JournalClient client, byte[] request, Duration timeout) {
         this.client = client;
@@ -119,7 +120,7 @@ final class PendingWrite {
         scheduleRetry(attempt, client.chooseTarget(failedVoter), failure, delay);
     }
 
-    /** Goes on to the next voter, unless a later attempt is under way. */
+    /** Schedules an attempt to the given voter, unless a later attempt has already started. */
     private void scheduleRetry(int attempt, RaftPeerId to, Throwable failure, Duration delay) {
         synchronized (this) {
             if (attempt != latestAttempt || result.isDone()) {

@@ -1,8 +1,8 @@
 package dev.belay.persistence.raft;
 
-/** A question to the journal; changes nothing. */
+/** A read-only request to the journal. */
 sealed interface Query {
-    /** At most {@code maxEvents} events, and no more after about {@code maxBytes}. */
+    /** Reads an entity's events. The byte limit is approximate. */
     record Events(String persistenceId, long from, long to, int maxEvents, int maxBytes)
             implements Query {}
 
@@ -10,12 +10,16 @@ sealed interface Query {
 
     record LoadSnapshot(String persistenceId, SnapshotRange range) implements Query {}
 
+    /**
+     * Renews a server's lease, its short-lived permission to run VMs. A renewal stores nothing, so
+     * it is a query.
+     */
     record RenewLease(String server, long incarnation) implements Query {}
 
     record History(long from, int maxEvents, int maxBytes) implements Query {}
 
     record Status() implements Query {}
 
-    /** How a voter stands. */
+    /** Asks whether a voter has participated in the journal before. */
     record VoterRegistration(String voter) implements Query {}
 }

@@ -2,7 +2,10 @@ package dev.belay.persistence.raft;
 
 import dev.belay.persistence.raft.WireReader.MalformedException;
 
-/** Queries as bytes between nodes. Never stored: all nodes of a cluster run one or two versions. */
+/**
+ * Encodes queries for transfer between nodes. Queries are never stored, so the format needs to be
+ * compatible only across the two versions that a cluster can run at once.
+ */
 final class QueryCodec {
     private static final int VERSION = 1;
 

@@ -10,21 +10,20 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One linearizable read. It asks all voters side by side and holds when one of them answered as the
- * leader of a term, and a majority, asked since the read began, knows of no newer term: then no
- * newer leader can have acknowledged anything before. Nothing rests on a clock or on a leader's
- * memory.
+ * Performs one linearizable read by querying all voters in parallel. The read succeeds when one
+ * voter has responded as the leader of some term, and a majority has responded with that term or an
+ * older term. This proves that no newer leader had acknowledged a write when the read began. The
+ * proof relies on neither clocks nor cached leadership.
  *
- * <p>The majority is one of the voters that this leader has in Raft, and of the former ones, too,
- * while they change ({@link VoterConfiguration}). Voters from settings may be others: with them a leader
- * that was replaced and the voters that went with it would pass for a majority.
+ * <p>The majority is counted in the responding leader's {@link VoterConfiguration}, which includes
+ * the previous voters during a change. The voter list in the settings is not used, because it may
+ * be outdated: a group of removed voters could then appear to be a majority.
  *
- * <p>Why not Ratis' own: its leader asks a majority only once for each commit index. Between two
- * writes it answers from memory, also when it was paused or cut off and replaced meanwhile, and
- * would renew the lease of a fenced server (safety.md 8).
+ * <p>The built-in read of Ratis is unsafe here, because the leader contacts a majority only once
+ * per commit index. Between writes it replies from memory, even if it has been replaced while
+ * paused or partitioned. It could then renew the lease of a fenced server (safety.md 8).
  */
 final class QuorumRead {
-    /** A voter that is asked and silent is asked again; one that had no good answer, sooner. */
     private static final Duration NO_REPLY_RETRY_DELAY = Duration.ofMillis(500);
 
     private static final Duration RETRY_DELAY = Duration.ofMillis(30);
@@ -34,7 +33,7 @@ final class QuorumRead {
     private final Duration timeout;
     private final CompletableFuture<JournalClient.ReadResult> result = new CompletableFuture<>();
 
-    /** Guarded by this: what each voter said last, and how often it was asked. */
+    /** Guarded by {@code this}, like the fields below. */
     private final Map<RaftPeerId, JournalClient.ReadResult> latestResponses = new HashMap<>();
 
     private final Map<RaftPeerId, Integer> attempts = new HashMap<>();
@@ -50,7 +49,7 @@ final class QuorumRead {
         return result.thenApply(JournalClient.ReadResult::reply);
     }
 
-    /** Whom the leader that was confirmed had for voters. */
+    /** Returns the voter configuration of the confirmed leader. */
     CompletableFuture<VoterConfiguration> configuration() {
         return result.thenApply(JournalClient.ReadResult::configuration);
     }
@@ -61,8 +60,8 @@ final class QuorumRead {
     }
 
     /**
-     * Runs a task later, unless the answer is there before: reads are many, and each timer that
-     * fires is work.
+     * Schedules a task that is canceled when the read completes. Reads are frequent, so leftover
+     * timers would be costly.
      */
     private void schedule(Duration delay, Runnable task) {
         if (!result.isDone()) {
@@ -86,7 +85,7 @@ final class QuorumRead {
         result.completeExceptionally(failure);
     }
 
-    /** Somebody leads now, and is asked at once. */
+    /** Queries the new leader immediately. */
     void onLeaderChanged(RaftPeerId leader) {
         client.execute(() -> sendQuery(leader));
     }
@@ -111,7 +110,7 @@ final class QuorumRead {
                 });
     }
 
-    /** Asks a voter again, unless somebody has done so already. */
+    /** Queries a voter again, unless a later attempt has already started. */
     private void retry(RaftPeerId voter, int attempt) {
         synchronized (this) {
             if (attempts.getOrDefault(voter, 0) != attempt) {
@@ -139,7 +138,7 @@ final class QuorumRead {
         }
     }
 
-    /** Voters of whom this node did not know when the read began. */
+    /** Queries the voters that were unknown to this node when the read began. */
     private void queryNewVoters(VoterConfiguration configuration) {
         for (var id : configuration.allVoterIds()) {
             var voter = RaftPeerId.valueOf(id);

@@ -6,7 +6,10 @@ import java.util.concurrent.CompletionStage;
 import org.apache.pekko.persistence.PersistentRepr;
 import org.apache.pekko.serialization.Serialization;
 
-/** The global order with the events as objects. */
+/**
+ * Reads and deserializes the events of all entities from the {@link RaftJournal}, in the order in
+ * which they were stored.
+ */
 final class RaftFeed implements JournalFeed {
     private static final int PAGE_BYTES = 1 << 20;
 

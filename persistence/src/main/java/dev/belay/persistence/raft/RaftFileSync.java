@@ -6,11 +6,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
-/** Puts files on the disk of which Ratis believes that they are there. */
+/**
+ * Forces Raft files to disk where Ratis relies on their durability but does not sync them itself.
+ */
 final class RaftFileSync {
     private RaftFileSync() {}
 
-    /** Syncs all files and folders in a folder, and the folder itself, if it is there. */
+    /** Syncs a directory and all of its contents, if it exists. */
     static void syncRecursively(Path directory) throws IOException {
         if (!Files.exists(directory)) {
             return;
@@ -23,11 +25,10 @@ final class RaftFileSync {
     }
 
     /**
-     * Syncs the segment that a Raft log ends with. What an earlier process wrote and did not flush
-     * is read back from memory, and Ratis takes it for stored. When a flush failed, the kernel does
-     * not even try again: so the bytes are written once more.
-     *
-     * @param logDirectory the folder with the segments
+     * Syncs the open segment at the end of a Raft log. The previous process may have left unflushed
+     * data in the page cache, which Ratis would read back and treat as durable. A plain fsync is
+     * not enough, because the kernel does not retry a write that failed earlier, so the segment is
+     * rewritten.
      */
     static void syncOpenSegments(Path logDirectory) throws IOException {
         if (!Files.exists(logDirectory)) {
@@ -36,8 +37,7 @@ final class RaftFileSync {
         try (var segments = Files.newDirectoryStream(logDirectory, "log_inprogress_*")) {
             for (var segment : segments) {
                 var copy = logDirectory.resolve("again_" + segment.getFileName());
-                // The kernel does not copy this, as it may let both files share what is on the
-                // disk.
+                // Files.copy might create a reflink instead of writing the data again.
                 Files.write(copy, Files.readAllBytes(segment));
                 DurableFile.force(copy);
                 Files.move(

@@ -29,12 +29,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This node's part of the replicated journal: a voter's log and store, and the way to the leader.
- * It needs no actor system: leases and the question who founds the cluster come before there is
- * one. The node's main starts it first and closes it last.
+ * This node's access to the journal, the cluster's Raft-replicated event store. It consists of a
+ * client that sends requests to the leader and, if the node is a voter, a local Raft peer. The
+ * journal does not depend on an actor system, because leases and cluster formation are needed
+ * before the actor system exists. The node starts the journal first and closes it last.
  *
- * <p>All operations are asynchronous, end within the request time-out, and fail with a {@link
- * JournalException}. Futures are completed on virtual threads.
+ * <p>All operations are asynchronous and complete within the request timeout. Failures are reported
+ * as a {@link JournalException}. Futures are completed on virtual threads.
  */
 public final class RaftJournal implements LeaseAuthority, ClusterFormation, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RaftJournal.class);
@@ -45,15 +46,17 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     private static final Duration PROBE_RETRY_DELAY = Duration.ofMillis(200);
 
     /**
-     * How long Ratis may take to say why it closes: it does so when it has closed, after a second
-     * and more.
+     * How long to wait for Ratis to report why it stopped. It reports only after closing, which
+     * takes over a second.
      */
     private static final Duration FAILURE_REPORT_GRACE = Duration.ofSeconds(5);
 
-    /** How often it is seen whether a new voter still answers while it gets the journal. */
     private static final Duration NEW_VOTER_CHECK_INTERVAL = Duration.ofSeconds(10);
 
-    /** How this node sees the quorum: {@code sinceQuorum} is the age of the last answer. */
+    /**
+     * This node's view of the quorum.
+     * @param sinceQuorum the time since a majority last replied
+     */
     public record Health(Optional<String> leader, boolean isLeader, Duration sinceQuorum) {}
 
     private final JournalSettings settings;
@@ -65,10 +68,12 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     private final java.util.concurrent.atomic.AtomicBoolean terminated =
             new java.util.concurrent.atomic.AtomicBoolean();
 
-    /** The newest step to other voters; guarded by this. */
+    /** The latest voter change. Guarded by {@code this}. */
     private CompletableFuture<Void> voterChange = CompletableFuture.completedFuture(null);
 
-    /** What a node without a copy of its own was last told. */
+    /**
+     * The last status read from the quorum, used while this node has no local copy of the journal.
+     */
     private volatile JournalReply.Status lastStatus = new JournalReply.Status(0, 0, ClusterVersion.FIRST);
 
     private RaftJournal(
@@ -79,7 +84,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             throws IOException {
         this.settings = settings;
         this.onFatal = onFatal;
-        // The peer's first news can come before there is a caller to hear them.
+        // The peer's first notifications can arrive before the client exists.
         var clientFuture = new CompletableFuture<JournalClient>();
         voter =
                 settings.isVoter()
@@ -100,12 +105,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     /**
-     * Starts a voter's peer if this node is one, and the client. Returns at once; a quorum may come
-     * later.
-     *
-     * @param onFatal called at most once, when this peer can not go on: the node must end its
-     *     process, and starts clean the next time
-     * @throws IOException the port is in use or the folder can not be used
+     * Starts the client, and the Raft peer if this node is a voter. Does not wait for a quorum.
+     * @param onFatal called at most once, when the peer cannot continue; the node process must then
+     * exit, and recovers on its next start
+     * @throws IOException if the port is in use or the directory is unusable
      */
     public static RaftJournal start(JournalSettings settings, Consumer<String> onFatal)
             throws IOException {
@@ -113,14 +116,13 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     /**
-     * The same, for those who tell apart why the process must end.
-     *
-     * @param onDataLoss called instead of {@code onFatal} when this node's folder is empty but its
-     *     voter took part in the journal before, or when its log can not be read: it does not start
-     *     again before an operator did something, and the text says what
-     * @param onRollback called when this node's folder turns out to be an older copy of itself:
-     *     whatever else lies on this machine may be older, too. Called again if it throws. This
-     *     node joins no cluster before that is clear, see {@link #recordBoot}
+     * Starts the journal with separate handlers for data loss and rollback.
+     * @param onDataLoss called instead of {@code onFatal} if the log is unreadable, or if the
+     * directory is empty although this voter has participated before. The node cannot start again
+     * until an operator follows the instructions in the message.
+     * @param onRollback called if the directory was restored to an older state, which suggests that
+     * other data on this machine is outdated too. The call is retried if it throws. The node does
+     * not join a cluster until the rollback check is complete (see {@link #recordBoot}).
      */
     public static RaftJournal start(
             JournalSettings settings,
@@ -151,7 +153,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             @Override
             public void onRemovedFromVoters() {
                 if (settings.hasDynamicVoters()) {
-                    return; // Whoever follows the list of nodes ends this process in good order.
+                    return; // The code that tracks cluster membership shuts this process down gracefully.
                 }
                 reportFatal(
                         "This node was removed from the voters because an operator readmitted it. It will ask to rejoin on its next start");
@@ -199,8 +201,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     /**
-     * This node's voter, if its copy of the journal counts as this node's. One that is to join the
-     * others may have to wait for them, with nothing.
+     * Returns the local voter if its copy of the journal can serve reads. A voter that is waiting
+     * to join may still have an empty copy.
      */
     private Optional<VoterPeer> activeVoter() {
         return voter.filter(
@@ -271,17 +273,18 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         return activeVoter().map(peer -> peer.stateMachine().generation()).orElseGet(() -> lastStatus.generation());
     }
 
-    // The cluster's version
+    // Cluster version
 
-    /** The newest one that this node knows; it never falls. */
+    /** Returns the latest cluster version that this node has seen, which never decreases. */
     public int version() {
-        // A voter that is to join the others has a copy that is empty yet.
+        // A joining voter's local copy is still empty, so also consider the status read from the
+        // quorum.
         return Math.max(lastStatus.version(), activeVoter().map(peer -> peer.stateMachine().version()).orElse(0));
     }
 
     /**
-     * Gives the cluster its next version, when all nodes understand it. Repeating is safe. Fails
-     * with {@link JournalException.Refused} if it is not the next one.
+     * Upgrades the cluster to the next version, which all nodes must support. This method is
+     * idempotent, and fails with {@link JournalException.Refused} if a version would be skipped.
      */
     public CompletionStage<Void> upgradeVersion(int version) {
         return submitExpectingDone(new Command.UpgradeVersion(version));
@@ -290,9 +293,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     // Voters
 
     /**
-     * Lets a voter that lost its data begin anew: the others no longer count it, until it is back
-     * and has what they have. Needs a majority without it. Fails with {@link
-     * JournalException.Refused} if it still has its data, or is no voter. Repeating is safe.
+     * Allows a voter to start over after losing its data. The voter is removed from the Raft
+     * configuration until it has returned and caught up. This method is idempotent, and needs the
+     * other voters to form a majority. It fails with {@link JournalException.Refused} if the node
+     * still has its data or is not a voter.
      */
     public CompletionStage<Void> readmit(String name) {
         if (settings.hasDynamicVoters()) {
@@ -318,8 +322,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     /**
-     * Whether a voter still has its data. One look without an answer says little, as a connection
-     * may just be made anew.
+     * Returns whether a voter still has its data. Failed probes are retried, because the connection
+     * may just be reopening.
      */
     private CompletableFuture<Boolean> hasData(RaftPeerId voterId, int attemptsLeft) {
         return client.queryLocalCopy(voterId, QueryCodec.encode(new Query.VoterRegistration(voterId.toString())))
@@ -339,12 +343,11 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     /**
-     * Takes the next step to other voters, if this node leads and there is one to take. To be
-     * called again and again: whatever interrupts it, the next leader's call goes on from there.
-     *
-     * @param desiredVoters the addresses of those that shall vote, by their Raft ids
-     * @return completes when the step is taken, or there is none now. While it does not, no other
-     *     is taken
+     * If this node is the leader, moves the Raft configuration one step toward the desired voters.
+     * Call this repeatedly on every node, so that a new leader continues an interrupted change.
+     * @param desiredVoters the desired voters' addresses, by Raft ID
+     * @return a stage that completes when the step ends or no step is possible; no other step
+     * starts before then
      */
     public synchronized CompletionStage<Void> changeVoters(Map<String, String> desiredVoters) {
         if (voterChange.isDone()) {
@@ -375,7 +378,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         }
     }
 
-    /** Whether these vote, and no change is under way, as far as this node knows. */
+    /**
+     * Returns whether the local Raft configuration has exactly these voters and no change in
+     * progress.
+     */
     public boolean hasVoters(Set<String> ids) {
         try {
             var configuration = voter.orElseThrow().configuration();
@@ -385,14 +391,16 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         }
     }
 
-    /** Whether this node has a vote that waits to be counted. */
+    /**
+     * Returns whether this node runs a voter that has not been added to the Raft configuration yet.
+     */
     public boolean isAwaitingPromotion() {
         return settings.hasDynamicVoters() && voter.isPresent() && activeVoter().isEmpty();
     }
 
     /**
-     * Whether this node voted, and Raft does without it now, by the word of a majority. One that is
-     * not counted yet has lost nothing.
+     * Asks a majority whether this node has been removed from the voters. Returns false for a node
+     * that has not been added yet.
      */
     public CompletionStage<Boolean> wasRemovedAsVoter() {
         if (!settings.hasDynamicVoters()
@@ -404,8 +412,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     /**
-     * The names of the nodes whose votes count, also of those about to lose them, by the word of a
-     * majority.
+     * Asks a majority for the names of the voting nodes. The result includes nodes whose removal is
+     * in progress.
      */
     public CompletionStage<Set<String>> votingNodes() {
         return client.resolveVoters(QueryCodec.encode(new Query.Status()))
@@ -415,12 +423,12 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                                 .collect(Collectors.toUnmodifiableSet()));
     }
 
-    /** Whether nobody else votes, as far as this node knows. */
+    /** Returns whether the given node is the only voter, according to local state. */
     public boolean isOnlyVoter(String node) {
         return client.voterIds().stream().map(VoterIds::nodeName).allMatch(node::equals);
     }
 
-    /** Those voters that run and have a folder for this journal. */
+    /** Returns the voters that are running and have a directory for this journal. */
     private CompletableFuture<Set<String>> findResponsiveVoters(Set<String> ids) {
         Set<String> responsiveIds = ConcurrentHashMap.newKeySet();
         return CompletableFuture.allOf(
@@ -437,7 +445,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 .thenApply(_ -> responsiveIds);
     }
 
-    /** Whether a voter has a folder for the journal, and waits for the leader to count it. */
+    /**
+     * Returns whether the failure shows that a voter has a journal directory and is waiting for the
+     * leader to add it.
+     */
     private static boolean isNotReadyError(Throwable failure) {
         return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
                 .anyMatch(ServerNotReadyException.class::isInstance);
@@ -461,8 +472,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     /**
-     * Ratis (3.3.0) may wait without end for a new voter that died meanwhile, and refuses every
-     * other change until then, a hand-over too. Then this process has to start anew.
+     * Reports a fatal error if a voter stops responding while it is being added. Ratis (3.3.0) may
+     * wait for that voter forever, rejecting all other changes and leadership transfers, so this
+     * process must restart.
      */
     private void monitorVoterChange(CompletableFuture<VoterResponse> change, Set<String> addedVoters) {
         client.schedule(
@@ -485,26 +497,28 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 });
     }
 
-    /** The voters of whom a majority is needed, as far as this node's own voter knows. */
+    /** Returns the voters in the local Raft configuration. */
     List<String> voterIds() throws IOException {
         return voter.orElseThrow().voterIds();
     }
 
-    /** How a voter stands, by this node's own copy, which it must have. */
+    /**
+     * Returns a voter's registration from the local copy of the journal. This node must be a voter.
+     */
     VoterTable.Registration registration(String name) {
         var reply = voter.orElseThrow().stateMachine().queryLocally(new Query.VoterRegistration(name));
         return expectReply(JournalReply.VoterRegistration.class, reply).registration();
     }
 
     /**
-     * What keeps this node's voter from taking part, or soon will, and an operator can mend; empty:
-     * nothing known.
+     * Returns a message for the operator if the local voter cannot participate, or will soon be
+     * unable to.
      */
     public Optional<String> voterProblem() {
         return voter.flatMap(VoterPeer::problem);
     }
 
-    /** Whether this entity has ever stored anything, by the word of a majority. */
+    /** Returns whether the entity has ever stored an event, as confirmed by a majority. */
     public CompletionStage<Boolean> hasEvents(String persistenceId) {
         return highestSequenceNr(persistenceId).thenApply(sequenceNr -> sequenceNr > 0);
     }
@@ -517,19 +531,19 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         return new Health(leader, isLeader(), client.sinceQuorum());
     }
 
-    /** Whether a majority answered a request of this node within the last {@code age}. */
+    /** Returns whether a majority has replied to this node within the given time. */
     public boolean hasQuorumContactWithin(Duration age) {
         return client.sinceQuorum().compareTo(age) <= 0;
     }
 
-    /** Whether this node's peer leads the voters, as far as it knows. */
+    /** Returns whether this node is the Raft leader, according to local state. */
     public boolean isLeader() {
         return voter.map(VoterPeer::isLeader).orElse(false);
     }
 
     /**
-     * Voters that could lead at once: heard of a moment ago, and with what this node has. None when
-     * it does not lead.
+     * Returns the voters that could become leader immediately, because they responded recently and
+     * are caught up. The result is empty unless this node is the leader.
      */
     public Set<String> leaderCandidates() {
         return voter.map(VoterPeer::leaderCandidates).orElse(Set.of()).stream()
@@ -538,8 +552,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     /**
-     * Lets another voter lead instead of this node. All writes that come meanwhile wait: for a
-     * moment, or when that voter does not take over, until this fails and a leader is elected anew.
+     * Transfers leadership to another voter. Writes wait during the transfer, normally briefly. If
+     * the target does not take over, they wait until the transfer fails and a new leader is
+     * elected.
      */
     public CompletionStage<Void> transferLeadership(String to) {
         return transferLeadership(to, settings.electionTimeoutMax());
@@ -551,39 +566,39 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         return peer.transferLeadership(RaftPeerId.valueOf(id), timeout);
     }
 
-    /** The leader's name, as far as this node knows. */
+    /** Returns the leader's name, according to local state. */
     public Optional<String> leader() {
         return health().leader();
     }
 
     /**
-     * Whether this node's voter knows a leader now. It forgets one that is gone within the time of
-     * an election. A node without a vote tells whether it ever knew one.
+     * Returns whether a leader is known. On a voter, the result turns false within an election
+     * timeout after the leader fails. On a non-voter, it stays true once any leader has been seen.
      */
     public boolean hasLeader() {
         return activeVoter().isPresent() ? activeVoter().get().leader() != null : client.leader() != null;
     }
 
     /**
-     * Whether there is a quorum, for all that this node knows: its voter knows a leader, or, where
-     * it has no vote, something that it asked was answered a moment ago. A server renews its lease
-     * twice a second.
+     * Returns whether this node is in contact with a quorum. For a voter, that means having a
+     * current leader. For a non-voter, it means having received a reply recently; lease renewals
+     * provide two replies per second.
      */
     public boolean hasQuorumContact() {
         return activeVoter().isPresent() ? hasLeader() : hasQuorumContactWithin(RECENT_CONTACT_WINDOW);
     }
 
-    /** Whether this node's copy follows the others', for all that it knows. */
+    /** Returns whether the local copy of the journal appears to be keeping up with the quorum. */
     public boolean isCurrent() {
         return hasQuorumContact() && voter.filter(VoterPeer::isDiskStalled).isEmpty();
     }
 
-    /** How long it took until a majority had stored what this node's entities decided. */
+    /** Returns how long this node's appends took to be stored by a majority. */
     public DurationHistogram.Snapshot appendLatency() {
         return appendLatency.snapshot();
     }
 
-    // What the Pekko plugins use
+    // Operations for the Pekko plugins
 
     CompletionStage<JournalReply> append(Command.Append append) {
         var startNanos = TimeMark.now();
@@ -615,19 +630,19 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         return read(query).thenApply(reply -> expectReply(JournalReply.Events.class, reply).events());
     }
 
-    /** The number of the newest event that an entity has stored, by the word of a majority. */
+    /** Returns the entity's highest sequence number, as confirmed by a majority. */
     public CompletionStage<Long> highestSequenceNr(String persistenceId) {
         return read(new Query.HighestSequenceNr(persistenceId))
                 .thenApply(reply -> expectReply(JournalReply.HighestSequenceNr.class, reply).sequenceNr());
     }
 
-    /** The offset of the newest event, by the word of a majority. */
+    /** Returns the offset of the newest event, as confirmed by a majority. */
     public CompletionStage<Long> readNewestOffset() {
         return read(new Query.Status())
                 .thenApply(reply -> expectReply(JournalReply.Status.class, reply).newestOffset());
     }
 
-    /** Entries of the global order, from this node's own copy if it has one. */
+    /** Returns events in global order, from the local copy if there is one. */
     CompletionStage<List<HistoryEntry>> history(Query.History query) {
         CompletableFuture<JournalReply> reply =
                 activeVoter().map(peer ->
@@ -650,7 +665,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         return submit(UUID.randomUUID(), command);
     }
 
-    /** All tries of one request share its id: it is applied once. */
+    /** Submits a command. Retries share the request ID, so the command is applied only once. */
     CompletableFuture<JournalReply> submit(UUID requestId, Command command) {
         return client.write(CommandCodec.encode(new CommandCodec.Request(requestId, command)))
                 .thenApply(ReplyCodec::decode);
@@ -679,7 +694,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         return new JournalException.Refused("The cluster log rejected the request: " + reply);
     }
 
-    /** Stops this node's part. Requests under way fail; what was acknowledged is kept. */
+    /**
+     * Stops the client and the local voter. Pending requests fail, and acknowledged writes are
+     * kept.
+     */
     @Override
     public void close() {
         terminated.set(true);

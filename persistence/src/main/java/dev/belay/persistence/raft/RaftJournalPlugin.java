@@ -19,11 +19,12 @@ import scala.jdk.javaapi.CollectionConverters;
 import scala.jdk.javaapi.FutureConverters;
 
 /**
- * Pekko Persistence's journal on the {@link RaftJournal}.
+ * The Pekko Persistence journal plugin for the {@link RaftJournal}.
  *
- * <p>A guard that does not hold, and an event that can not be serialized, <em>reject</em> the
- * write: the entity knows that nothing was stored. A taken sequence number or a time-out
- * <em>fail</em> it: the entity stops and replays before it decides anything (safety.md 4).
+ * <p>A write is <em>rejected</em> if an event's guard (precondition) does not hold or the event
+ * cannot be serialized, which guarantees that nothing was stored. A write <em>fails</em> on a
+ * sequence number conflict or a timeout, so that the entity stops and replays before its next
+ * decision (safety.md 4).
  */
 public final class RaftJournalPlugin extends AsyncWriteJournal {
     private static final List<String> ENTITY_PREFIXES = List.of("vm|", "server|", "cluster|");
@@ -37,8 +38,7 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
     @Override
     public Future<Iterable<Optional<Exception>>> doAsyncWriteMessages(
             Iterable<AtomicWrite> writes) {
-        // The writes go one after the other: later ones of the same entity need the earlier ones'
-        // numbers.
+        // Write sequentially, because an entity's sequence numbers must be stored in order.
         CompletionStage<List<Optional<Exception>>> chain =
                 CompletableFuture.completedFuture(new ArrayList<>());
         for (var write : writes) {
@@ -96,7 +96,8 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
     }
 
     /**
-     * Whether this is one of Belay's own entities, and not what Pekko's sharding keeps for itself.
+     * Returns whether the ID belongs to a VM, server or cluster entity, as opposed to internal
+     * state such as that of Pekko's sharding.
      */
     static boolean belongsInHistory(String persistenceId) {
         return ENTITY_PREFIXES.stream().anyMatch(persistenceId::startsWith);

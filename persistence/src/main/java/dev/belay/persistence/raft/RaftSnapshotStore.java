@@ -12,7 +12,9 @@ import org.apache.pekko.serialization.SerializationExtension;
 import scala.concurrent.Future;
 import scala.jdk.javaapi.FutureConverters;
 
-/** Pekko Persistence's snapshot store on the {@link RaftJournal}. A snapshot may take 4 MiB. */
+/**
+ * The Pekko Persistence snapshot store for the {@link RaftJournal}. Snapshots are limited to 4 MiB.
+ */
 public final class RaftSnapshotStore extends SnapshotStore {
     private final RaftJournal journal = JournalExtension.get(context().system()).journal();
     private final Serialization serialization = SerializationExtension.get(context().system());
@@ -56,7 +58,7 @@ public final class RaftSnapshotStore extends SnapshotStore {
 
     @Override
     public Future<Void> doDeleteAsync(SnapshotMetadata metadata) {
-        // Pekko says timestamp 0 when it means any.
+        // Pekko uses timestamp 0 as a wildcard.
         boolean anyTimestamp = metadata.timestamp() == 0;
         var range =
                 new SnapshotRange(

@@ -18,29 +18,30 @@ import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.util.SizeInBytes;
 import org.apache.ratis.util.TimeDuration;
 
-/** Our settings in the words of Ratis. */
+/** Translates {@link JournalSettings} into Apache Ratis configuration. */
 final class RatisConfig {
     /**
-     * The Raft group of all clusters, which are told apart by their voters' addresses. Voters that
-     * would make something else of the same entry must not be in one group. So when commands change
-     * their meaning, the group gets the next number, and {@link VoterDirectory} takes the log along.
+     * The Raft group ID, which is the same in every cluster. It is incremented whenever the meaning
+     * of a command changes, so that incompatible voters never share a group. {@link VoterDirectory}
+     * then migrates the existing log to the new ID.
      */
     static final RaftGroupId GROUP =
             RaftGroupId.valueOf(UUID.fromString("be1a9000-0000-4000-8000-000000000002"));
 
-    /** The group up to the first release, whose voters know of no doubted servers. */
+    /**
+     * The group ID used by Belay's first release and earlier builds. Those builds cannot apply
+     * commands that mark a server as suspect.
+     */
     static final RaftGroupId LEGACY_GROUP =
             RaftGroupId.valueOf(UUID.fromString("be1a9000-0000-4000-8000-000000000001"));
 
-    /** The largest command, in bytes: events of one append, or one snapshot. */
     static final int MAX_COMMAND_BYTES = 4 << 20;
 
-    /** What Ratis adds to a command. */
     private static final int ENTRY_OVERHEAD_BYTES = 64 << 10;
 
     static {
-        // Nobody looks at what Ratis measures. By itself it makes management beans of all that, for
-        // which a node that starts has no time.
+        // Ratis metrics are unused. By default Ratis registers them as MBeans, which slows down
+        // startup.
         MetricRegistries.global().addReporterRegistration(_ -> {}, _ -> {});
     }
 
@@ -78,8 +79,9 @@ final class RatisConfig {
         RaftServerConfigKeys.setStorageDir(properties, List.of(settings.directory().resolve("raft").toFile()));
         configureElections(properties, settings);
         configureLog(properties);
-        // A leader whose first connection to a returning voter is refused waits for the answer to
-        // its first chunks all the same: for the product of these two, by default 24 s.
+        // If a restarting voter refuses the leader's first connection, the leader still waits for
+        // replies to the snapshot chunks that it has sent. The wait is the product of these two
+        // settings, by default 24 s.
         GrpcConfigKeys.Server.setInstallSnapshotRequestElementLimit(properties, 4);
         GrpcConfigKeys.Server.setInstallSnapshotRequestTimeout(properties, millis(1000));
         RaftServerConfigKeys.Snapshot.setAutoTriggerEnabled(properties, true);
@@ -92,8 +94,8 @@ final class RatisConfig {
     }
 
     /**
-     * Ratis' pools that let idle threads go have a single one, whatever size they are given
-     * (3.3.0). Then all that is asked of a voter waits while it reads or writes for one who asked.
+     * Uses fixed pools, because the cached pools of Ratis 3.3.0 run only one thread regardless of
+     * their configured size. One request's disk I/O would then block all other requests.
      */
     private static void configureThreads(RaftProperties properties) {
         RaftServerConfigKeys.ThreadPool.setServerCached(properties, false);
@@ -102,7 +104,7 @@ final class RatisConfig {
         RaftServerConfigKeys.ThreadPool.setClientSize(properties, 4);
         GrpcConfigKeys.Server.setAsyncRequestThreadPoolCached(properties, false);
         GrpcConfigKeys.Server.setAsyncRequestThreadPoolSize(properties, 4);
-        // Opens and closes groups, of which there is one.
+        // This pool only opens and closes groups, and there is a single group.
         RaftServerConfigKeys.ThreadPool.setProxySize(properties, 1);
     }
 
@@ -115,24 +117,25 @@ final class RatisConfig {
         long maxMillis = settings.electionTimeoutMax().toMillis();
         RaftServerConfigKeys.Rpc.setSleepTime(properties, millis(Math.max(10, maxMillis / 12)));
         RaftServerConfigKeys.Rpc.setRequestTimeout(properties, millis(2 * maxMillis));
-        // A leader that lost its majority for that long says so, and its callers go elsewhere.
+        // A leader steps down after this long without a majority, so that clients try another
+        // voter.
         RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(properties, millis(2 * maxMillis));
     }
 
     private static void configureLog(RaftProperties properties) {
-        // If this were on, Ratis (3.3.0) would take entries for those that it is just writing as
-        // soon as the first ones have the same index, though there may be more of them, or others:
-        // the voter would acknowledge what it does not have. And an append that failed would make
-        // all others fail.
+        // With this option enabled, Ratis 3.3.0 drops an incoming batch as a duplicate if it starts
+        // at the same index as the batch being written, even if their entries differ. The voter
+        // would then acknowledge entries that it does not have. One failed append would also cause
+        // all other appends to fail.
         RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
         RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf("8MB"));
         RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf("1MB"));
-        // How long a leader waits before it tries an unreachable voter again. The default comes to
-        // 7 s, in which a voter that is back hears nothing.
+        // The leader's backoff for an unreachable voter. The default reaches 7 s, during which a
+        // returning voter receives nothing.
         RaftServerConfigKeys.Log.Appender.setRetryPolicy(properties, "1ms,10, 200ms,10, 500ms,1000000000");
         RaftServerConfigKeys.Log.Appender.setBufferByteLimit(
                 properties, SizeInBytes.valueOf(MAX_COMMAND_BYTES + ENTRY_OVERHEAD_BYTES));
-        // A chunk of a snapshot must fit into a message, which Ratis' default of 16 MB does not.
+        // A snapshot chunk must fit into a message, and the default of 16 MB is too large.
         RaftServerConfigKeys.Log.Appender.setSnapshotChunkSizeMax(properties, SizeInBytes.valueOf("1MB"));
         RaftServerConfigKeys.Log.setWriteBufferSize(
                 properties, SizeInBytes.valueOf(MAX_COMMAND_BYTES + 2L * ENTRY_OVERHEAD_BYTES));
@@ -142,15 +145,15 @@ final class RatisConfig {
     }
 
     /**
-     * Lets a voter stand for election late, as the others must count it first. If they do so
-     * already and none of them can lead, all wait that long.
+     * Delays a new voter's first election, so that the leader has time to add it to the group. The
+     * cost is that the cluster stays leaderless for this long if no other voter can win an
+     * election.
      */
     static void delayFirstElection(RaftProperties properties) {
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(10_000));
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(12_000));
     }
 
-    /** Lets a voter stand for election as soon as everybody else does. */
     static void useNormalFirstElection(RaftProperties properties, JournalSettings settings) {
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, toTimeDuration(settings.electionTimeoutMin()));
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, toTimeDuration(settings.electionTimeoutMax()));

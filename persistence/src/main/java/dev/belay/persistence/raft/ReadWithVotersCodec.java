@@ -4,22 +4,29 @@ import java.util.Arrays;
 import java.util.Optional;
 
 /**
- * The form of a read to which a leader also answers which voters Raft has, see {@link QuorumRead}.
+ * Wraps a query so that the leader also returns its voter configuration, which {@link QuorumRead}
+ * needs.
  *
- * <p>A leader of release 75f8453a calls the question malformed, in an answer like others. Its
- * voters are those of the settings, and it is asked again in the form that it knows.
+ * <p>A leader that runs the old release 75f8453a rejects a wrapped query as malformed. The caller
+ * then repeats the query without the wrapper, and can use the voters from the settings, because
+ * that release has static membership.
  */
 final class ReadWithVotersCodec {
-    /** This stands where other queries have their version, which is less. */
+    /**
+     * The first byte of a wrapped query. A plain query starts with its format version, which is
+     * always lower.
+     */
     private static final byte REQUEST_TAG = 100;
 
-    /** This stands where other answers have their code, which is less. */
+    /**
+     * The first byte of a wrapped reply. A plain reply starts with its type code, which is always
+     * lower.
+     */
     private static final int RESPONSE_TAG = 100;
 
     /**
-     * A leader's answer.
-     *
-     * @param voters empty: the leader is of a release that does not tell
+     * A leader's response.
+     * @param voters the voter configuration, or empty if the leader's release does not report it
      */
     @SuppressWarnings("ArrayRecordComponent")
     record Response(Optional<VoterConfiguration> voters, byte[] reply) {}

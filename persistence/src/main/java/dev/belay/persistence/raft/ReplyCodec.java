@@ -5,7 +5,10 @@ import dev.belay.cluster.LeaseAuthority.Verdict;
 import dev.belay.persistence.raft.WireReader.MalformedException;
 import java.util.List;
 
-/** Answers as bytes; those to commands are also kept in the store, for retries. */
+/**
+ * Encodes replies for transfer between nodes. Replies to commands are also stored in this format,
+ * so that a retried command gets the same reply.
+ */
 final class ReplyCodec {
     private static final int DONE = 1;
     private static final int CONFLICT = 2;
@@ -22,13 +25,12 @@ final class ReplyCodec {
     private static final int MALFORMED = 13;
     private static final int VOTER_REGISTRATION = 14;
 
-    /** A status with the cluster's version, which it lacks in the first one. */
+    /**
+     * A status that includes the cluster version. The first cluster version uses {@link #STATUS}.
+     */
     private static final int VERSIONED_STATUS = 15;
 
-    /**
-     * The verdicts by the numbers that stand for them, so that the order of the enum's constants
-     * can change.
-     */
+    /** The list index is the wire code, so that the enum's constants can be reordered safely. */
     private static final List<Verdict> VERDICTS =
             List.of(Verdict.GRANTED, Verdict.FENCED, Verdict.UNKNOWN, Verdict.DOUBTED);
 

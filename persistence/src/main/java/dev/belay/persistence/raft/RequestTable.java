@@ -4,8 +4,9 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * The answers to the newest requests: a retry gets the answer of the first try (safety.md 4). That
- * holds for refusals, too: a refused event must not be stored by its own late twin.
+ * Stores the replies to recent requests, so that a retry gets the result of the first attempt
+ * (safety.md 4). Rejections are stored too, so that a delayed duplicate of a rejected request
+ * cannot succeed.
  */
 final class RequestTable {
     private static final int MAX_REQUESTS = 4096;

@@ -13,7 +13,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Which incarnation of each server is admitted, and which are fenced (safety.md 3 and 8). */
+/**
+ * Records the status of each server's incarnations. An incarnation is a generation number that
+ * increases after a reboot or fencing. It can be admitted (allowed to run VMs), suspect (not
+ * responding) or fenced (permanently excluded).
+ *
+ * <p>The status determines whether a server's lease is renewed (safety.md 8). It is checked and
+ * updated by {@link JournalGuard}s, the preconditions attached to events (safety.md 3).
+ */
 final class ServerTable {
     private final JournalStore store;
 
@@ -21,9 +28,7 @@ final class ServerTable {
         this.store = store;
     }
 
-    /**
-     * @param suspectIncarnation 0: none
-     */
+    /** A server's row, in which 0 stands for no incarnation. */
     private record Server(long admittedIncarnation, long fencedUpTo, long suspectIncarnation) {
         boolean isFenced(long incarnation) {
             return incarnation <= fencedUpTo;
@@ -34,7 +39,7 @@ final class ServerTable {
         }
     }
 
-    /** What guards that hold would change, or why one of them does not hold. */
+    /** The result of evaluating the guards. */
     sealed interface Outcome {
         record Accepted(Map<String, byte[]> changes) implements Outcome {}
 
@@ -49,7 +54,10 @@ final class ServerTable {
         return new Server(in.i64(), in.i64(), in.hasMore() ? in.i64() : 0);
     }
 
-    /** Checks the guards in their order, each on what those before it changed; stores nothing. */
+    /**
+     * Evaluates the guards in order without storing anything. Each guard sees the changes of
+     * earlier guards.
+     */
     Outcome check(List<JournalGuard> guards) {
         var changes = new HashMap<String, byte[]>();
         for (var guard : guards) {

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Writes snapshot files, one at a time, on a thread of its own. */
+/** Writes Raft snapshot files, one at a time, on a dedicated thread. */
 final class SnapshotExport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotExport.class);
 
@@ -46,19 +46,17 @@ final class SnapshotExport implements AutoCloseable {
         return !running && nextAttemptNanos.hasPassed();
     }
 
-    /** Begins to write a snapshot of {@code view}, which is closed afterwards. */
+    /** Starts writing a snapshot of the view, and closes the view afterward. */
     synchronized void start(JournalStore.View view, TermIndex termIndex) {
         running = true;
         worker.execute(() -> run(view, termIndex));
     }
 
-    /**
-     * The Raft index of a snapshot that became whole since the last call; it counts from now on.
-     */
+    /** Registers a snapshot that has completed since the last call, and returns its Raft index. */
     synchronized Optional<Long> takeFinished() {
         var info = finishedSnapshot;
         finishedSnapshot = null;
-        // A snapshot installed meanwhile may be newer, and has taken the folder with it.
+        // Installing a snapshot from the leader replaces the directory, which deletes this file.
         if (info == null || !Files.exists(info.getFile().getPath())) {
             return Optional.empty();
         }
@@ -78,7 +76,8 @@ final class SnapshotExport implements AutoCloseable {
         synchronized (this) {
             finishedSnapshot = snapshot.orElse(null);
             running = false;
-            // A full disk is not helped by trying with each entry.
+            // Back off after a failure, because retrying after every entry is pointless on a full
+            // disk.
             nextAttemptNanos = TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY_NANOS);
         }
     }
@@ -89,7 +88,8 @@ final class SnapshotExport implements AutoCloseable {
         deletePartialFiles(partialFile.resolveSibling("."));
         try {
             SnapshotFile.write(view, partialFile);
-            // The sum first: a crash must not leave a snapshot that Ratis would use without one.
+            // Write the checksum before renaming the file. Otherwise a crash could leave a snapshot
+            // without a checksum, which Ratis would use unverified.
             var digest = MD5FileUtil.computeMd5ForFile(partialFile.toFile());
             MD5FileUtil.saveMD5File(target, digest);
             Files.move(
@@ -99,13 +99,13 @@ final class SnapshotExport implements AutoCloseable {
                     StandardCopyOption.REPLACE_EXISTING);
             return new SingleFileSnapshotInfo(new FileInfo(target.toPath(), digest), termIndex);
         } catch (IOException | RuntimeException e) {
-            // A disk that is full must not be left fuller.
+            // Free the space, because the disk may be full.
             Files.deleteIfExists(partialFile);
             throw e;
         }
     }
 
-    /** Deletes what crashes left. Nobody else writes such files. */
+    /** Deletes partial files left by crashes. Only this class writes such files. */
     private static void deletePartialFiles(Path directory) throws IOException {
         try (var partialFiles = Files.newDirectoryStream(directory, "*" + PARTIAL_SUFFIX)) {
             for (var partialFile : partialFiles) {

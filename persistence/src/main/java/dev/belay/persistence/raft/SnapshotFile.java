@@ -11,9 +11,12 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
 /**
- * A whole store as one flat file: what a voter installs that was away for too long. Form: a magic
- * number, then per table its title and its rows as {1, key, value}, ended by 0. The MD5 sum beside
- * it tells a whole file from a damaged one.
+ * Reads and writes a Raft snapshot, which holds an entire {@link JournalStore} in one flat file. A
+ * voter installs a snapshot if it has fallen too far behind.
+ *
+ * <p>The file starts with a magic number and the table count. Each table consists of its name, its
+ * rows and a 0 byte. Each row consists of a 1 byte, the key and the value. A separate MD5 file
+ * detects corruption.
  */
 final class SnapshotFile {
     private static final int MAGIC = 0x424a5331; // "BJS1"
@@ -43,7 +46,7 @@ final class SnapshotFile {
         }
     }
 
-    /** Makes {@code store} anew from a snapshot file; a crash on the way leaves the old one. */
+    /** Atomically replaces the store with the contents of a snapshot file. */
     static void restore(Path snapshot, Path store) throws IOException {
         var newStore = store.resolveSibling(store.getFileName() + ".new");
         Files.deleteIfExists(newStore);

@@ -1,6 +1,6 @@
 package dev.belay.persistence.raft;
 
-/** Which of an entity's snapshots are meant: bounds are inclusive, time in ms since 1970. */
+/** Selects an entity's snapshots. Bounds are inclusive, and timestamps are epoch milliseconds. */
 record SnapshotRange(long minSequenceNr, long maxSequenceNr, long minTimestamp, long maxTimestamp) {
     boolean contains(long sequenceNr, long timestamp) {
         return sequenceNr >= minSequenceNr

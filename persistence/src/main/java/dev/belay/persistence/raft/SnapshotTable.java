@@ -3,7 +3,7 @@ package dev.belay.persistence.raft;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Snapshots of entities, by sequence number. */
+/** Stores entity snapshots by persistence ID and sequence number. */
 final class SnapshotTable {
     private final JournalStore store;
 
@@ -33,7 +33,7 @@ final class SnapshotTable {
         }
     }
 
-    /** The newest one in range. */
+    /** Returns the newest snapshot in the range. */
     JournalReply load(Query.LoadSnapshot load) {
         var map = store.map(Table.SNAPSHOTS);
         var key = floorKey(load.persistenceId(), load.range());

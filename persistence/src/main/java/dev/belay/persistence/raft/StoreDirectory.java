@@ -12,12 +12,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens the store of one voter and decides whether what lies there can be trusted. If not, it is
- * made anew from the newest snapshot file, and the Raft log adds what came after.
+ * Opens a voter's {@link JournalStore} and decides whether the existing file can be trusted. If
+ * not, the store is rebuilt from the latest snapshot, and later entries are replayed from the Raft
+ * log.
  *
- * <p>The store is not synced for each write. A process that dies loses nothing by that, a machine
- * that dies may lose any part of the file, and MVStore does not notice all such holes. So a store
- * that was open when the machine went down is never used again.
+ * <p>The store is not synced on every write. A process crash loses nothing, but a machine crash may
+ * lose any part of the file, which MVStore does not always detect. A store that was open during a
+ * machine crash is therefore never reused.
  */
 final class StoreDirectory {
     private static final Logger LOG = LoggerFactory.getLogger(StoreDirectory.class);
@@ -33,15 +34,15 @@ final class StoreDirectory {
         openMarker = directory.resolve("opened-at-boot");
     }
 
-    /** Opens a store that holds at least what {@code snapshot} holds. */
+    /** Opens a store that is at least as recent as the snapshot. */
     JournalStore open(Optional<SingleFileSnapshotInfo> snapshot) throws IOException {
         Files.createDirectories(directory);
         if (Files.exists(openMarker) && !Files.readString(openMarker).equals(bootId())) {
             discard("the machine went down while the store was open");
         }
         var store = openOrRecreate();
-        // This is noted before a snapshot is read that may be damaged: otherwise the next try would
-        // put this store aside.
+        // Update the marker now. If the restore below fails, an outdated marker would make the next
+        // attempt discard the store again.
         Files.writeString(openMarker, bootId());
         if (snapshot.isPresent() && appliedIndex(store) < snapshot.get().getIndex()) {
             store.close();
@@ -67,18 +68,18 @@ final class StoreDirectory {
     private void restore(SingleFileSnapshotInfo snapshot) throws IOException {
         var path = snapshot.getFile().getPath();
         LOG.info("Rebuilding the cluster log store from {}", path);
-        // The sum is computed anew, as after a restart the known one was itself read from beside
-        // the file.
+        // Recompute the checksum, because after a restart the cached value comes from the MD5 file
+        // itself.
         MD5FileUtil.verifySavedMD5(path.toFile(), MD5FileUtil.computeMd5ForFile(path.toFile()));
         SnapshotFile.restore(path, file);
     }
 
-    /** The store was closed with everything on disk: it can be used after any kind of restart. */
+    /** Records that the store was synced and closed, so that it can be reused after a reboot. */
     void markClosedCleanly() throws IOException {
         Files.deleteIfExists(openMarker);
     }
 
-    /** Puts the store aside, for somebody to look at; the next open makes a new one. */
+    /** Moves the store aside for inspection. The next {@link #open} creates a new store. */
     void discard(String reason) throws IOException {
         if (Files.exists(file)) {
             LOG.warn("Moving cluster log store {} aside: {}", file, reason);
@@ -89,10 +90,7 @@ final class StoreDirectory {
         }
     }
 
-    /**
-     * A text that is another one after each start of the machine. Where that is unknown, it is
-     * another one each time.
-     */
+    /** Returns an ID that changes with every boot, or a random ID if the OS provides none. */
     private static String bootId() throws IOException {
         return Files.exists(BOOT_ID)
                 ? Files.readString(BOOT_ID).strip()

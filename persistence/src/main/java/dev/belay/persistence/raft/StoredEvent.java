@@ -1,5 +1,5 @@
 package dev.belay.persistence.raft;
 
-/** A serialized event and its place in its entity's history. */
-@SuppressWarnings("ArrayRecordComponent") // never compared, and a copy per event would cost
+/** A serialized event and its sequence number within its entity. */
+@SuppressWarnings("ArrayRecordComponent") // Events are never compared, and copying is costly.
 record StoredEvent(long sequenceNr, byte[] bytes) {}

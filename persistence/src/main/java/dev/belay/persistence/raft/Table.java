@@ -1,26 +1,31 @@
 package dev.belay.persistence.raft;
 
-/** The store's tables. All go from text to bytes, so that one loop exports and imports them. */
+/**
+ * The tables of the {@link JournalStore}. Every table maps strings to bytes, so that export and
+ * import need no table-specific code. The comments below show each layout as key → value.
+ */
 enum Table {
-    /** applied term and index, newest offset, newest generation. */
+    /**
+     * Counters, such as the applied term and index, the newest offset and the cluster generation.
+     */
     META("meta"),
     /** persistence id, NUL, sequence number → offset in the global order (0: none), event. */
     EVENTS("events"),
     /** offset → key in {@link #EVENTS}. */
     ORDER("order"),
-    /** persistence id → highest sequence number ever stored, deleted up to. */
+    /** persistence id → highest stored sequence number, highest deleted sequence number. */
     ENTITIES("entities"),
     /** persistence id, NUL, sequence number → timestamp, snapshot. */
     SNAPSHOTS("snapshots"),
-    /** server → newest admitted incarnation, fenced up to. */
+    /** server → latest admitted and latest fenced incarnation, see {@link ServerTable}. */
     SERVERS("servers"),
-    /** node → its process in the formation of the cluster. */
+    /** node → state of its latest process, see {@link FormationTable}. */
     FORMATION("formation"),
-    /** voter → how it stands, see {@link VoterTable}. */
+    /** voter → registration, see {@link VoterTable}. */
     VOTERS("voters"),
-    /** request id → its answer. */
+    /** request id → reply. */
     REQUESTS("requests"),
-    /** Raft index → request id; the oldest are forgotten first. */
+    /** Raft index → request id, used to evict the oldest requests first. */
     REQUEST_ORDER("request-order");
 
     private final String mapName;
@@ -33,7 +38,7 @@ enum Table {
         return mapName;
     }
 
-    /** Numbers in keys sort as text when they have one width. Never negative. */
+    /** Encodes a non-negative number with a fixed width, so that keys sort numerically. */
     static String key(long number) {
         if (number < 0) {
             throw new IllegalArgumentException("The number must not be negative: " + number);
@@ -46,7 +51,10 @@ enum Table {
         return Long.parseLong(key, 16);
     }
 
-    /** The key of one event or snapshot of an entity; NUL is in no persistence id. */
+    /**
+     * Returns the key of an entity's event or snapshot. Persistence IDs never contain the NUL
+     * separator.
+     */
     static String key(String persistenceId, long number) {
         return persistenceId + '\0' + key(number);
     }

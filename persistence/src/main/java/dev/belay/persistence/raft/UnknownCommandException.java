@@ -1,8 +1,8 @@
 package dev.belay.persistence.raft;
 
 /**
- * The Raft log has a command that this build does not know. All voters come to the same state, so
- * this one ends instead of passing the command over (safety.md 27).
+ * Thrown when the Raft log contains a command that this build does not support. All voters must
+ * reach the same state, so the voter exits instead of skipping the command (safety.md 27).
  */
 final class UnknownCommandException extends RuntimeException {
     UnknownCommandException(String reason) {

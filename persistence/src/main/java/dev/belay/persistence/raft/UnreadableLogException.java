@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * A voter's log, or the snapshot that it begins with, can not be read. An operator has to do
- * something, as the text says.
+ * Thrown when a voter's log, or the snapshot on which it is based, cannot be read. The message
+ * tells the operator how to recover.
  */
 final class UnreadableLogException extends IOException {
     private static final long serialVersionUID = 1;
@@ -17,7 +17,7 @@ final class UnreadableLogException extends IOException {
                 cause);
     }
 
-    /** What a failed start of Ratis says, if it is that. */
+    /** Translates a Ratis startup failure, if an unreadable log or snapshot caused it. */
     static Optional<UnreadableLogException> of(JournalSettings settings, Throwable failure) {
         for (var thrown = failure; thrown != null; thrown = thrown.getCause()) {
             var message = String.valueOf(thrown.getMessage());

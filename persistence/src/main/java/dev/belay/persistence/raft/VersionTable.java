@@ -2,7 +2,10 @@ package dev.belay.persistence.raft;
 
 import dev.belay.cluster.ClusterVersion;
 
-/** The cluster's version. It has no table of its own, as older voters would not know that. */
+/**
+ * Stores the cluster version. It is kept in {@link Table#META}, because older voters would reject a
+ * new table.
+ */
 final class VersionTable {
     private static final String VERSION_KEY = "cluster-version";
 
@@ -16,7 +19,10 @@ final class VersionTable {
         return Math.max(ClusterVersion.FIRST, (int) store.counter(VERSION_KEY));
     }
 
-    /** Takes one step at most, and none back: asked again, it changes nothing. */
+    /**
+     * Advances to the next version. A request that skips a version is refused, and a request for
+     * the current or an older version has no effect.
+     */
     JournalReply upgrade(int newVersion) {
         if (newVersion > ClusterVersion.NEWEST) {
             throw new UnknownCommandException("cluster version " + newVersion);

@@ -10,9 +10,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * How old each voter is, in steps that it counts itself while it takes part. A voter notes its own
- * age on its disk before it tells the others, who note it, too. So one that is younger than another
- * remembers it has lost what it stored since.
+ * Persists each Raft voter's <em>age</em>, a counter that the voter increments periodically. A
+ * voter stores its own age before reporting it to the other voters, which store it too. If a
+ * voter's own value is lower than the value stored by another voter, its data was rolled back.
  */
 final class VoterAges {
     private final Path file;
@@ -23,12 +23,12 @@ final class VoterAges {
         this.file = file;
     }
 
-    /** A voter's age; 0 where none was noted, as in a folder of an earlier version. */
+    /** Returns a voter's age, or 0 if none is recorded, as in a directory from an older version. */
     synchronized long get(String voter) throws IOException {
         return load().getOrDefault(voter, 0L);
     }
 
-    /** Notes that a voter is at least that old. It is on the disk when this returns. */
+    /** Durably records a voter's age, unless the recorded age is already as high. */
     synchronized void advanceTo(String voter, long age) throws IOException {
         if (age <= get(voter)) {
             return;

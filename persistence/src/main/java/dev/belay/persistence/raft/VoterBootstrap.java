@@ -12,9 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * How this node's voter comes to take part: first the question whether it may, see {@link
- * EmptyVoterCheck}, then the journal is told that what it acknowledges counts, then the leader counts
- * it. All of that is repeated until it is done, and after each start.
+ * Brings this node's voter into the Raft group at each start. This class checks that the voter has
+ * not lost data (see {@link EmptyVoterCheck}), registers the voter in the journal, and asks the
+ * leader to add it to the Raft configuration. Each step is retried until it succeeds.
  */
 final class VoterBootstrap {
     private static final Logger LOG = LoggerFactory.getLogger(VoterBootstrap.class);
@@ -31,10 +31,11 @@ final class VoterBootstrap {
     private boolean hasLoggedDiskFull;
 
     /**
-     * @param onDataLoss called when the voter must not start, with what an operator is to know
-     * @param onFatal called when it can not start
-     * @param onRollback called when this node's folder turns out to be an older copy of itself, and
-     *     again until it succeeds
+     * Creates the bootstrap procedure.
+     * @param onDataLoss called with instructions for the operator if the voter must not start
+     * because it has lost data
+     * @param onFatal called if the node process must exit
+     * @param onRollback called if the voter's directory was rolled back; retried until it succeeds
      */
     VoterBootstrap(
             JournalSettings settings,
@@ -75,8 +76,9 @@ final class VoterBootstrap {
     }
 
     /**
-     * Starts where voters come and go. Nobody else ever has this voter's id, so if the folder is
-     * empty though the journal knows the id, the data is lost, and the node needs another id.
+     * Starts the voter in a cluster with dynamic membership. Voter IDs are never reused there. If
+     * the directory is empty but the ID is already registered, the data has been lost and the node
+     * needs a new ID.
      */
     private void startWithDynamicVoters() {
         if (peer.hasJoinedGroup() && !peer.isResyncing()) {
@@ -111,7 +113,7 @@ final class VoterBootstrap {
                 .formatted(settings.node(), settings.directory(), VoterIds.nodeName(settings.node()));
     }
 
-    /** Tells the journal of this voter, and begins with an empty log, for the leader to fill. */
+    /** Registers this voter, and starts it with an empty log for the leader to fill. */
     private void registerAndJoin() {
         try {
             peer.markResyncing();
@@ -133,7 +135,10 @@ final class VoterBootstrap {
                 this::registerAndJoin);
     }
 
-    /** The leader counts this voter when it has caught up, see {@link VoterChangePlanner}. */
+    /**
+     * Polls until the leader has added this voter, which happens once the voter has caught up. See
+     * {@link VoterChangePlanner}.
+     */
     private void awaitMembership() {
         if (isMember()) {
             clearResyncMarker();
@@ -178,6 +183,7 @@ final class VoterBootstrap {
         start();
     }
 
+    /** Starts the voter, unless it has taken part in the journal before ({@code TAKEN}). */
     private void startWithEmptyLog(Participation participation) {
         if (participation == Participation.TAKEN) {
             onDataLoss.accept(readmitRequiredMessage());
@@ -202,9 +208,8 @@ final class VoterBootstrap {
     }
 
     /**
-     * Has this voter take part once it knows that it forgot nothing.
-     *
-     * @param isNew see {@link VoterRollbackDetector}
+     * Enables voting and registers this voter once the rollback check has passed.
+     * @param isNew whether the voter started with an empty directory
      */
     private void registerAfterRollbackCheck(boolean isNew) {
         if (settings.hasDynamicVoters()) {
@@ -239,8 +244,9 @@ final class VoterBootstrap {
     }
 
     /**
-     * A voter whose folder was set back begins anew, as one whose folder is empty does. Nobody has
-     * to allow that: it is the voter that it says it is, as it has a log of this journal.
+     * Stops voting after a rollback. With static membership, the voter then asks the leader to
+     * readmit it with an empty log. This needs no operator approval, because the old log proves
+     * that this is the real voter and not another node with the same name.
      */
     private void handleRollback() {
         if (!isRolledBack.compareAndSet(false, true)) {
@@ -322,7 +328,7 @@ final class VoterBootstrap {
         }
     }
 
-    /** Repeats like {@link #continueOrRetry}, but only while this voter takes part. */
+    /** Works like {@link #continueOrRetry}, but stops once a rollback has been detected. */
     private void continueUnlessRolledBack(CompletableFuture<byte[]> request, Runnable nextStep, Runnable retry) {
         continueOrRetry(
                 request,

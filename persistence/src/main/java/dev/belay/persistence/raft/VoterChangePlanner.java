@@ -9,21 +9,21 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /**
- * The next step from the voters that Raft has to those that shall vote. It follows from these
- * alone, so whoever leads next takes the same step, wherever the last leader was interrupted.
+ * Plans the next step from the current Raft voters toward the desired voters. The planner is
+ * stateless, so a new leader continues wherever the previous leader was interrupted.
  *
- * <p>A step brings one new voter at most, and as long as there are others, fewer new ones than old
- * ones: a new voter knows of no election before the leader has told it of one, so if that leader
- * dies, the old ones have to do without it.
+ * <p>A step adds at most one voter, and keeps the existing voters in the majority where possible. A
+ * new voter cannot take part in elections until the leader has contacted it, so if that leader
+ * fails, the existing voters must be able to elect a successor on their own.
  */
 final class VoterChangePlanner {
     private VoterChangePlanner() {}
 
     /**
-     * @param desiredVoters the addresses of those that shall vote, by their Raft ids
-     * @param isResponsive whether a voter runs, and has a folder for this journal. For one that does not
-     *     Ratis might wait without end
-     * @return the voters after the next step; empty: there is nothing to do, or it has to wait
+     * Returns the voters after the next step, or empty if no step is needed or currently possible.
+     * @param desiredVoters the desired voters' addresses, by Raft ID
+     * @param isResponsive tests whether a voter is running and has a journal directory. Adding an
+     * unresponsive voter could make Ratis wait forever.
      */
     static Optional<Map<String, String>> nextVoters(
             VoterConfiguration configuration, Map<String, String> desiredVoters, Predicate<String> isResponsive) {
@@ -36,7 +36,8 @@ final class VoterChangePlanner {
         var addedVoters = new TreeMap<>(desiredVoters);
         addedVoters.keySet().removeAll(currentVoters.keySet());
         if (!addedVoters.isEmpty()) {
-            // One that votes alone takes nobody in before all are there: of two none may fail.
+            // A sole voter waits until all new voters are ready, because a group of two tolerates
+            // no failure.
             var readyIds = addedVoters.keySet().stream().filter(isResponsive).toList();
             if (readyIds.isEmpty() || (currentVoters.size() == 1 && readyIds.size() < addedVoters.size())) {
                 return Optional.empty();
@@ -53,7 +54,7 @@ final class VoterChangePlanner {
                 : Optional.empty();
     }
 
-    /** Those that are to go, and first those that can help until then. */
+    /** Returns the voters to be removed, with responsive voters first. */
     private static List<String> departingVoters(
             Map<String, String> currentVoters, Map<String, String> desiredVoters, Predicate<String> isResponsive) {
         return currentVoters.keySet().stream()
@@ -62,7 +63,7 @@ final class VoterChangePlanner {
                 .toList();
     }
 
-    /** Whether some of those that are to go must stay until the new one is there. */
+    /** Returns whether another departing voter must stay until the new voter has been added. */
     private static boolean mustRetainMore(int retainedCount, int currentCount, int desiredCount) {
         return retainedCount < Math.min(2, currentCount) || retainedCount + 1 < Math.min(currentCount, desiredCount);
     }

@@ -10,14 +10,11 @@ import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.RaftConfiguration;
 
 /**
- * The voters that Raft has, and of whom it needs a majority. While they change it needs one of the
- * former voters, too: so whoever is elected has a voter in common with each majority that was
- * counted before.
- *
- * @param logIndex the entry of the log that made them the voters; of two electorates the one with more
- *     is newer
- * @param current the voters' addresses by their Raft ids
- * @param previous the same of those that they replace; empty: no change is under way
+ * The set of Raft voters. Decisions need a majority of them. During a membership change, a majority
+ * of the previous voters is needed too, so that every new majority overlaps every earlier majority.
+ * @param logIndex the index of the log entry that established this configuration; higher is newer
+ * @param current the voters' addresses, by Raft ID
+ * @param previous the addresses of the previous voters, or empty if no change is in progress
  */
 record VoterConfiguration(long logIndex, Map<String, String> current, Map<String, String> previous) {
     VoterConfiguration {
@@ -25,7 +22,7 @@ record VoterConfiguration(long logIndex, Map<String, String> current, Map<String
         previous = Map.copyOf(previous);
     }
 
-    /** Voters that are not about to change. */
+    /** Returns a configuration with no change in progress. */
     static VoterConfiguration of(Map<String, String> voters) {
         return new VoterConfiguration(-1, voters, Map.of());
     }
@@ -46,7 +43,9 @@ record VoterConfiguration(long logIndex, Map<String, String> current, Map<String
                                 (address, _) -> address));
     }
 
-    /** Whether those that are meant are enough to decide something. Nobody is no majority. */
+    /**
+     * Returns whether the matching voters form a majority. An empty configuration has no majority.
+     */
     boolean isMajority(Predicate<String> isCounted) {
         return isMajority(current.keySet(), isCounted)
                 && (previous.isEmpty() || isMajority(previous.keySet(), isCounted));
@@ -56,7 +55,6 @@ record VoterConfiguration(long logIndex, Map<String, String> current, Map<String
         return voters.stream().filter(isCounted).count() > voters.size() / 2;
     }
 
-    /** All who have a say, by their ids. */
     Set<String> allVoterIds() {
         var ids = new TreeSet<>(current.keySet());
         ids.addAll(previous.keySet());

@@ -10,7 +10,10 @@ import org.apache.ratis.protocol.RaftGroupId;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What a voter has on its disk: log, store, and what it is to remember at its next start. */
+/**
+ * Manages a voter's directory: its Raft log, its store, and marker files that affect its next
+ * start.
+ */
 final class VoterDirectory {
     private static final Logger LOG = LoggerFactory.getLogger(VoterDirectory.class);
 
@@ -38,7 +41,10 @@ final class VoterDirectory {
         return directory.resolve("raft").resolve(group.getUuid().toString());
     }
 
-    /** Takes over the log of an earlier version, which finds none from then on. */
+    /**
+     * Moves a log written by an older Belay version to the directory of the current Raft group ID.
+     * The older version can no longer use the log afterward.
+     */
     void migrateLegacyLog() throws IOException {
         var legacyDirectory = raftDirectory(RatisConfig.LEGACY_GROUP);
         if (Files.exists(legacyDirectory) && !Files.exists(raftDirectory())) {
@@ -47,7 +53,6 @@ final class VoterDirectory {
         }
     }
 
-    /** The folder with the files of the Raft log. */
     Path logDirectory() {
         return raftDirectory().resolve("current");
     }
@@ -56,21 +61,20 @@ final class VoterDirectory {
         return Files.exists(logDirectory().resolve("raft-meta"));
     }
 
-    /** Takes away what a start that was cut short has left. */
+    /** Deletes an obsolete log and the remnants of an interrupted start. */
     void deleteLeftovers() throws IOException {
         if (!hasLog() || Files.exists(obsoleteMarker())) {
-            // A store without its log belongs to another history, and a log that was never begun
-            // to none.
+            // A store is invalid without its log, and a partly initialized log holds no entries.
             Directories.delete(storeDirectory());
             Directories.delete(raftDirectory());
             Files.deleteIfExists(rollbackMarker());
             Files.deleteIfExists(obsoleteMarker());
         }
-        // Parts of snapshots that never became whole; nobody else takes them away.
+        // Ratis never deletes incompletely received snapshots.
         Directories.delete(raftDirectory().resolve("tmp"));
     }
 
-    /** Gives up what another voter stored here: this node has a new vote, under a new id. */
+    /** Assigns the directory to a voter ID, discarding any data stored under a different ID. */
     void assignTo(String id) throws IOException {
         var ownerFile = directory.resolve("voter-id");
         if (Files.exists(ownerFile) && !Files.readString(ownerFile).strip().equals(id)) {
@@ -81,12 +85,12 @@ final class VoterDirectory {
         DurableFile.write(ownerFile, id);
     }
 
-    /** Whether the folder was found to be set back, and the others still count this voter. */
+    /** Returns whether a rollback was detected and the log has not been discarded yet. */
     boolean wasRolledBack() {
         return Files.exists(rollbackMarker());
     }
 
-    /** Remembers it, as the voter may be older at its next start than the others know. */
+    /** Records a rollback durably, because the check might not detect it again after a restart. */
     void markRolledBack() throws IOException {
         DurableFile.write(rollbackMarker(), "");
     }
@@ -95,7 +99,10 @@ final class VoterDirectory {
         return directory.resolve("was-set-back");
     }
 
-    /** Gives up the log: the next start finds none. The others must have let this voter go. */
+    /**
+     * Marks the log for deletion at the next start. The voter must already have been removed from
+     * the Raft configuration.
+     */
     void markLogObsolete() throws IOException {
         DurableFile.write(obsoleteMarker(), "");
     }
@@ -104,7 +111,10 @@ final class VoterDirectory {
         return directory.resolve("log-is-obsolete");
     }
 
-    /** Whether this voter forgot what it stored, and is not counted again yet. */
+    /**
+     * Returns whether this voter started with an empty log and is not yet back in the Raft
+     * configuration.
+     */
     boolean isResyncing() {
         return Files.exists(resyncMarker());
     }
@@ -123,9 +133,9 @@ final class VoterDirectory {
     }
 
     /**
-     * Gives this voter more time before it stands for election at its next start. An operator has
-     * readmitted it though it has its data. It asks to be counted again when it starts, but whoever
-     * stands for election and is not counted is closed.
+     * Records that the voter was removed from the Raft configuration although it still has its
+     * data. At the next start, this marker delays the voter's first election so that it has time to
+     * rejoin. Ratis shuts down a non-member that starts an election.
      */
     void markRemoved() {
         try {
@@ -135,7 +145,7 @@ final class VoterDirectory {
         }
     }
 
-    /** Whether nobody counted this voter when it ran last. Only the first call says so. */
+    /** Deletes the marker written by {@link #markRemoved}, and returns whether it existed. */
     boolean consumeRemovedMarker() throws IOException {
         return Files.deleteIfExists(removedMarker());
     }

@@ -13,17 +13,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks again and again whether a voter's disk and Ratis do what they should, and has another one
- * lead where they do not.
+ * Periodically checks a voter's disk and Raft state, and gives up leadership if the voter cannot
+ * make progress.
  */
 final class VoterMonitor {
-    /** Longer than a slow disk takes for a leader's first entry. */
+    /** Long enough for a new leader to commit its first entry, even on a slow disk. */
     private static final Duration LEADER_READY_TIMEOUT = Duration.ofSeconds(5);
 
     /**
-     * The disk stands still when so many looks in a row find the same entry waiting for it, which
-     * takes one and a half seconds at least. Looks are counted, and not time: when this whole
-     * process stood still, the disk had no chance.
+     * The disk counts as stalled if the same entry stays unflushed for this many consecutive polls
+     * (at least 1.5 s). The limit is a count instead of a timeout, because the whole process may
+     * have been paused.
      */
     private static final int MAX_STALLED_POLLS = 4;
 
@@ -36,15 +36,14 @@ final class VoterMonitor {
     private final VoterReconnector reconnector;
     private final TermTimer unreadyTimer = new TermTimer();
 
-    // Only the thread that watches uses these: the newest entry on the disk, how often it was found
-    // to be that though others waited, and the newest committed one.
+    // These three fields are used only by the polling thread.
     private long flushedIndex;
     private int stalledPolls;
     private long commitIndex;
 
     private volatile boolean diskStalled;
 
-    /** The newest committed entry at the look before the last one. */
+    /** The commit index at the second-to-last poll. */
     private volatile long previousCommitIndex;
 
     VoterMonitor(JournalSettings settings, JournalDiskSpace diskSpace, RaftServer server) {
@@ -56,7 +55,7 @@ final class VoterMonitor {
     }
 
     /**
-     * Looks after the voter. To be called again and again while it takes part, by one thread at a
+     * Runs all checks. Call this periodically while the voter is in the group, from one thread at a
      * time.
      */
     void poll() {
@@ -68,16 +67,16 @@ final class VoterMonitor {
             reconnector.poll();
             checkLeaderReady(division);
         } catch (IOException _) {
-            // The group is closed: VoterPeer.isAlive() says so.
+            // The group is closed, which VoterPeer.isAlive() reports.
         }
         diskSpace.warnIfLow();
     }
 
     /**
-     * Ratis (3.3.0) takes nothing for committed that the leader itself has not on its disk. So
-     * while the leader's disk stands still nobody can write, though the others are a majority.
-     * Where they are not, this one leads on: leases are renewed without the disk, but not without a
-     * leader.
+     * Transfers leadership if the disk is stalled. Ratis 3.3.0 commits only entries that are on the
+     * leader's own disk, so a stalled leader blocks all writes. If the healthy followers do not
+     * form a majority, this voter stays leader, because it can still serve lease renewals, which
+     * write nothing.
      */
     private void checkDisk(RaftServer.Division division) throws IOException {
         long previousFlushedIndex = flushedIndex;
@@ -104,14 +103,14 @@ final class VoterMonitor {
         }
     }
 
-    /** The voters that answered a moment ago, and have stored what was committed before that. */
+    /** Returns the voters that responded recently and are caught up. */
     Set<String> leaderCandidates() {
         return followersWithEntry(previousCommitIndex);
     }
 
     /**
-     * Other voters that are counted, answered the leader, which this one is, a moment ago, and have
-     * this entry on their disks. None when it cannot lead yet.
+     * Returns the voting followers that responded recently and have the entry on disk. The result
+     * is empty unless this voter is a ready leader.
      */
     private Set<String> followersWithEntry(long index) {
         try {
@@ -124,7 +123,8 @@ final class VoterMonitor {
                     || matchIndexes.length != followers.size()) {
                 return Set.of();
             }
-            // Three heartbeats, of which Ratis sends two in the shortest election time-out.
+            // Allow three heartbeat intervals. Ratis sends two heartbeats per minimum election
+            // timeout.
             long maxElapsedMillis = 3 * settings.electionTimeoutMin().toMillis() / 2;
             var voterIds = VoterPeer.voterIds(division);
             return IntStream.range(0, matchIndexes.length)
@@ -139,7 +139,6 @@ final class VoterMonitor {
         }
     }
 
-    /** Whether the voter's disk stores nothing, so that its copy may be old. */
     boolean isDiskStalled() {
         return diskStalled;
     }
@@ -149,14 +148,15 @@ final class VoterMonitor {
                 .formatted(settings.directory());
     }
 
-    /** What hinders the voter, and an operator can mend; empty: nothing is known. */
+    /** Returns a message for the operator if the disk is stalled or almost full. */
     Optional<String> problem() {
         return diskStalled ? Optional.of(stalledDiskMessage()) : diskSpace.lowSpaceProblem();
     }
 
     /**
-     * A leader can not write before its first entry is committed. When the answers to that one are
-     * lost, with a connection, Ratis sends it to nobody again (3.3.0), and leads on.
+     * Forces an election if a new leader cannot commit its first entry, because all writes wait for
+     * that entry. This happens when a connection drops before the followers' replies arrive: Ratis
+     * 3.3.0 then neither resends the entry nor steps down.
      */
     private void checkLeaderReady(RaftServer.Division division) {
         long term = division.getInfo().getCurrentTerm();
@@ -177,7 +177,7 @@ final class VoterMonitor {
         return lastCommitted != null && lastCommitted.getTerm() == term;
     }
 
-    /** Counts for how long something has been so in one term. Used by one thread at a time. */
+    /** Measures elapsed time within one Raft term. This class is not thread-safe. */
     private static final class TermTimer {
         private long term = -1;
         private TimeMark startedAt = TimeMark.now();

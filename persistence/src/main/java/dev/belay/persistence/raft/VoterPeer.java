@@ -20,7 +20,7 @@ import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.util.ExitUtils;
 import org.jspecify.annotations.Nullable;
 
-/** This node's Raft peer: log, elections, and the state machine. */
+/** This node's Raft server, with its log, elections and state machine. */
 final class VoterPeer implements AutoCloseable {
     private final JournalSettings settings;
     private final VoterDirectory directory;
@@ -42,12 +42,13 @@ final class VoterPeer implements AutoCloseable {
     }
 
     /**
-     * Makes this node's peer. It is opened if there is room on the disk; otherwise somebody has to
-     * {@link #open} it later.
+     * Creates the peer, and opens it if there is enough disk space. Otherwise the caller must call
+     * {@link #open} later.
      */
     static VoterPeer start(JournalSettings settings, JournalStateMachine.Listener listener)
             throws IOException {
-        // Ratis would end the JVM for a port in use or a broken log. We tell our owner instead.
+        // By default Ratis exits the JVM on a busy port or a corrupt log. Report such errors to the
+        // caller instead.
         ExitUtils.disableSystemExit();
         ExitUtils.setTerminateOnUncaughtException(false);
         checkPortFree(address(settings));
@@ -67,9 +68,9 @@ final class VoterPeer implements AutoCloseable {
     }
 
     /**
-     * Listens under the address that the settings give this node, and joins the group if it has a
-     * log of it. With an empty folder it waits for {@link #joinWithEmptyLog}, and tells all who ask that it
-     * knows of no group.
+     * Listens on this node's configured address, and joins the Raft group if a log exists. With an
+     * empty directory, the peer rejects requests with an unknown-group error until {@link
+     * #joinWithEmptyLog} is called.
      */
     synchronized void open() throws IOException {
         if (isClosed) {
@@ -114,7 +115,8 @@ final class VoterPeer implements AutoCloseable {
         server = newServer;
         hasJoinedGroup = hasLog;
         if (hasLog && settings.hasDynamicVoters() && isInConfiguration(newServer)) {
-            // It was counted, and may have ended before it noticed.
+            // The voter was added, but the previous process may have exited before clearing the
+            // marker.
             directory.clearResyncMarker();
         }
     }
@@ -144,7 +146,10 @@ final class VoterPeer implements AutoCloseable {
         return openServer;
     }
 
-    /** A voter that begins anew is in nobody's majority, and votes for nobody, until it is told. */
+    /**
+     * Returns the initial Raft group. For a resyncing voter the group has no members, so the voter
+     * does not vote until the leader adds it.
+     */
     private RaftGroup group(boolean resync) {
         if (resync) {
             return RaftGroup.valueOf(RatisConfig.GROUP);
@@ -163,12 +168,12 @@ final class VoterPeer implements AutoCloseable {
 
     /**
      * Joins the group with an empty log.
-     *
-     * @param resync whether it took part before: then the leader must count it first
+     * @param resync whether the voter must wait for the leader to add it
      */
     void joinWithEmptyLog(boolean resync) throws IOException {
         if (resync) {
-            // This is noted before there is a log: a start with a log and without this would vote.
+            // Write the marker before creating the log, or a restart in between would let the voter
+            // vote.
             directory.markResyncing();
         }
         var openServer = server();
@@ -183,36 +188,39 @@ final class VoterPeer implements AutoCloseable {
         hasJoinedGroup = true;
     }
 
-    /** Lets a start that is cut short after this begin anew again. */
+    /**
+     * Records on disk that the voter is resyncing, that is, rebuilding its log from the leader. A
+     * restart then continues the resync.
+     */
     void markResyncing() throws IOException {
         directory.markResyncing();
     }
 
-    /** Lets this voter take part with the log that it has: it forgot nothing. */
+    /** Lets this voter participate, once its log is known to be complete. */
     void enableVoting() {
         votingPermit.grant();
     }
 
-    /**
-     * Keeps this voter from taking part, now and after its next start: its folder was set back.
-     * What it knows no longer counts.
-     */
+    /** Stops this voter from participating, including after a restart. */
     void disableVotingAfterRollback() throws IOException {
         votingPermit.revoke();
         directory.markRolledBack();
     }
 
-    /** Whether this voter has a log and does not know yet whether that is all it ever stored. */
+    /** Returns whether this voter has a log that has not passed the rollback check. */
     boolean isLogUnverified() {
         return hasJoinedGroup && !votingPermit.isGranted();
     }
 
-    /** Whether this voter was found to be set back, and the others still count it. */
+    /** Returns whether a rollback was detected and the log has not been discarded yet. */
     boolean wasRolledBack() {
         return directory.wasRolledBack();
     }
 
-    /** Lets the next start begin with nothing. The others must have let this voter go. */
+    /**
+     * Marks the log for deletion at the next start. The voter must already have been removed from
+     * the Raft configuration.
+     */
     void markLogObsolete() throws IOException {
         directory.markLogObsolete();
     }
@@ -221,21 +229,26 @@ final class VoterPeer implements AutoCloseable {
         return directory.ages();
     }
 
-    /** Whether this voter began with nothing, and is not counted yet. */
+    /**
+     * Returns whether this voter started with an empty log and is not in the Raft configuration
+     * yet.
+     */
     boolean isResyncing() {
         return directory.isResyncing();
     }
 
-    /** Whether this peer has joined the group. */
     boolean hasJoinedGroup() {
         return hasJoinedGroup;
     }
 
-    /** Notes that the leader counts this voter: from now on it starts as others do. */
+    /**
+     * Restores normal election and startup behavior, once the leader has this voter in its
+     * configuration.
+     */
     void onMembershipConfirmed() throws IOException {
         var properties = delayedElectionProperties;
         if (properties != null) {
-            // Ratis reads these again each time, for as long as there was no election.
+            // Ratis rereads these properties until the first election.
             RatisConfig.useNormalFirstElection(properties, settings);
             delayedElectionProperties = null;
         }
@@ -286,19 +299,18 @@ final class VoterPeer implements AutoCloseable {
         }
     }
 
-    /** Whom this voter knows to vote. */
+    /** Returns the local Raft configuration. */
     VoterConfiguration configuration() throws IOException {
         return VoterConfiguration.of(server().getDivision(RatisConfig.GROUP).getRaftConf());
     }
 
-    /** The voters of whom a majority is needed, as far as this one knows. */
     List<String> voterIds() throws IOException {
         return voterIds(server().getDivision(RatisConfig.GROUP));
     }
 
     /**
-     * The counted voters of a division. While they change, a majority of the former ones is needed,
-     * too, so those that are new do not help.
+     * Returns the established voters. While a configuration change is in progress, the voters that
+     * it adds are excluded, because they do not count toward the previous configuration's majority.
      */
     static List<String> voterIds(RaftServer.Division division) {
         var config = division.getRaftConf();
@@ -309,7 +321,7 @@ final class VoterPeer implements AutoCloseable {
                 .toList();
     }
 
-    /** The voters that answered a moment ago, and have stored what was committed before that. */
+    /** Returns the voters that responded recently and are caught up. */
     Set<String> leaderCandidates() {
         var currentMonitor = monitor;
         return currentMonitor == null ? Set.of() : currentMonitor.leaderCandidates();
@@ -324,7 +336,10 @@ final class VoterPeer implements AutoCloseable {
         }
     }
 
-    /** Ratis can close the group inside a JVM that lives on: then this peer only looks alive. */
+    /**
+     * Returns whether Ratis is still running. After a fatal error, Ratis may close the Raft group
+     * while the JVM keeps running.
+     */
     boolean isAlive() {
         if (!hasJoinedGroup) {
             return !ExitUtils.isTerminated();
@@ -337,10 +352,7 @@ final class VoterPeer implements AutoCloseable {
         }
     }
 
-    /**
-     * Looks after the voter. To be called again and again while this peer lives, by one thread at a
-     * time.
-     */
+    /** Runs the voter's health checks. Call this periodically, from one thread at a time. */
     void poll() {
         var currentMonitor = monitor;
         if (currentMonitor != null && hasJoinedGroup) {
@@ -348,13 +360,16 @@ final class VoterPeer implements AutoCloseable {
         }
     }
 
-    /** Whether the voter's disk stores nothing, so that its copy may be old. */
+    /**
+     * Returns whether the voter's disk has stopped completing writes. Its copy of the journal may
+     * then be stale.
+     */
     boolean isDiskStalled() {
         var currentMonitor = monitor;
         return currentMonitor != null && currentMonitor.isDiskStalled();
     }
 
-    /** What hinders the voter, and an operator can mend; empty: nothing is known. */
+    /** Returns a message for the operator if this voter needs attention. */
     Optional<String> problem() {
         if (hasJoinedGroup && directory.wasRolledBack()) {
             return Optional.of(

@@ -12,33 +12,28 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 
 /**
- * Gives connections to other voters up that have been silent for long, so that new ones are made.
+ * Replaces the connection to any voter that has been unresponsive for a while. Neither Ratis nor
+ * gRPC does this.
  *
- * <p>Neither Ratis nor gRPC does. A machine that lost its power closes no connection, and when it
- * is back only the next repetition of a packet of the old connection learns that nobody knows it.
- * The kernel makes the pause between two of them as long as the machine was away, up to two
- * minutes. So long a voter that is back would hear of no leader.
+ * <p>A machine that loses power does not close its connections. After it reboots, a dead connection
+ * is detected only by the next TCP retransmission. After a long outage, retransmissions are up to
+ * two minutes apart, so the rebooted voter could wait that long for the leader.
  */
 final class VoterReconnector {
-    /** More than a follower takes for the chunks of a snapshot, see {@link RatisConfig}. */
+    /** Longer than a follower may take to acknowledge snapshot chunks. See {@link RatisConfig}. */
     private static final Duration NO_RESPONSE_TIMEOUT = Duration.ofSeconds(5);
 
     private final RaftServer server;
     private final Set<RaftPeerId> reconnectingVoters = ConcurrentHashMap.newKeySet();
 
-    /**
-     * When this voter last knew a leader. It is empty until the voter takes part, as the time
-     * before says nothing.
-     */
+    /** Empty until the first poll, so that the time before the voter started does not count. */
     private Optional<TimeMark> leaderLastSeen = Optional.empty();
 
     VoterReconnector(RaftServer server) {
         this.server = server;
     }
 
-    /**
-     * Gives up connections that are silent. To be called again and again, by one thread at a time.
-     */
+    /** Replaces unresponsive connections. Call this periodically, from one thread at a time. */
     void poll() throws IOException {
         var division = server.getDivision(RatisConfig.GROUP);
         var info = division.getInfo();
@@ -52,8 +47,7 @@ final class VoterReconnector {
                     .map(voter -> RaftPeerId.valueOf(voter.getId().getId()))
                     .forEach(this::reconnect);
         } else if (leaderLastSeen.orElseThrow().isOlderThan(NO_RESPONSE_TIMEOUT)) {
-            // The voters that are to vote for this one, or for which it is to vote, may be back,
-            // too.
+            // Elections may be failing because of dead connections to rebooted voters.
             otherVoters(division).forEach(this::reconnect);
         }
     }
@@ -66,8 +60,9 @@ final class VoterReconnector {
     }
 
     /**
-     * Makes a new connection. It is there at once, but Ratis gives the old one seconds to end, and
-     * uses it meanwhile. So the next renewal comes only after that and another silence.
+     * Reconnects to a voter. Closing the old connection takes seconds, and Ratis keeps using it
+     * until then. The wait before the next reconnect therefore starts only once the old connection
+     * is closed.
      */
     private void reconnect(RaftPeerId voter) {
         if (reconnectingVoters.add(voter)) {

@@ -30,11 +30,12 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 
 /**
- * A voter's answers to reads and writes that come from other nodes or its own.
+ * Handles the reads and writes that a voter receives from the local node or from other nodes. The
+ * static methods encode these requests.
  *
- * <p>All of them arrive as what Ratis calls a stale read, which any voter answers. A write that
- * Ratis itself takes to a voter that does not lead ends the whole connection to it, and all that is
- * under way there; here it is an answer like others.
+ * <p>Every request is sent as a Ratis "stale read", because any voter accepts that request type. A
+ * native Ratis write to a follower would close the connection and fail all requests on it. This
+ * class returns an ordinary redirect response instead.
  */
 final class VoterRequestHandler {
     private static final byte READ = 1;
@@ -57,11 +58,12 @@ final class VoterRequestHandler {
     private final AtomicLong callIds = new AtomicLong();
 
     /**
-     * @param localQuery answers a query out of this voter's copy
-     * @param appliedIndex the newest entry that is in it
-     * @param isInactive whether this voter's word does not count, as it forgot what it stored, or may
-     *     have
-     * @param ages what this voter remembers of others
+     * Creates a handler.
+     * @param localQuery runs a query against this voter's copy of the journal
+     * @param appliedIndex supplies the index of the last entry in that copy
+     * @param isInactive whether this voter must not count toward a majority, because it may have
+     * lost data
+     * @param ages the counters with which voters detect rollbacks
      */
     VoterRequestHandler(
             RaftServer server,
@@ -92,27 +94,27 @@ final class VoterRequestHandler {
         return encodeRequest(LOG_STATE, query);
     }
 
-    /** The request to count this voter among the others. */
+    /** Encodes a request to add the given voter to the Raft configuration. */
     static byte[] changeVoters(String voter, String address) {
         return encodeRequest(ADD_VOTER, new WireWriter().text(voter).text(address).toBytes());
     }
 
-    /** The request to count this voter no longer. */
+    /** Encodes a request to remove the given voter from the Raft configuration. */
     static byte[] removeVoter(String voter) {
         return encodeRequest(REMOVE_VOTER, new WireWriter().text(voter).toBytes());
     }
 
-    /** The question whom a voter knows to vote. Only journals whose voters come and go have it. */
+    /** Encodes a request for a voter's Raft configuration. Used only with dynamic membership. */
     static byte[] configuration() {
         return encodeRequest(CONFIGURATION, new byte[0]);
     }
 
-    /** The same question, which only the voter with this id answers. */
+    /** Encodes a configuration request to which only the voter with the given ID responds. */
     static byte[] configuration(String voter) {
         return encodeRequest(CONFIGURATION, voter.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** The id of the only voter that may answer; empty: any may. */
+    /** Returns the ID of the only voter that may respond, or an empty ID if any voter may. */
     static ByteString addressee(RaftClientRequest request) {
         if (!request.is(TypeCase.STALEREAD)) {
             return ByteString.EMPTY;
@@ -123,12 +125,15 @@ final class VoterRequestHandler {
                 : ByteString.EMPTY;
     }
 
-    /** A voter's word of how old it is. */
+    /** Encodes a voter's report of its age counter. See {@link VoterAges}. */
     static byte[] reportAge(String voter, long age) {
         return encodeRequest(AGE, new WireWriter().text(voter).i64(age).toBytes());
     }
 
-    /** Whether the other voter is of an earlier version, which does not know this request. */
+    /**
+     * Returns whether the request failed because the receiver runs an older version that does not
+     * support it.
+     */
     static boolean isUnknownRequestError(Throwable failure) {
         return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
                 .anyMatch(cause -> String.valueOf(cause.getMessage()).contains(UNKNOWN_REQUEST_MESSAGE));
@@ -171,9 +176,9 @@ final class VoterRequestHandler {
     }
 
     /**
-     * The term that this voter leads in is looked up before the copy is: whatever that leader
-     * acknowledged before is in the copy then. And it is taken from the leader's own state, as a
-     * leader that is being deposed may know a newer term already.
+     * Serves a quorum read. The leader term is read before the query runs, so the result includes
+     * everything that this leader has acknowledged. The term comes from the leader state, because a
+     * leader that is stepping down may already have a newer current term.
      */
     private VoterResponse onRead(byte[] query) {
         long term = leaderTerm();
@@ -184,7 +189,8 @@ final class VoterRequestHandler {
                         : localQuery.apply(wantsVoters ? ReadWithVotersCodec.decodeRequest(query) : query);
         if (term > 0 && wantsVoters) {
             var configuration = VoterConfiguration.of(division().getRaftConf());
-            // Only a leader knows the newest one: who follows may have another's, or an older one.
+            // Recheck leadership, because a follower's configuration may be outdated or come from
+            // another leader.
             if (leaderTerm() == term) {
                 reply = ReadWithVotersCodec.encodeResponse(configuration, reply);
             } else {
@@ -198,7 +204,7 @@ final class VoterRequestHandler {
                 info.getCurrentTerm(), term, leader == null ? "" : leader.toString(), reply);
     }
 
-    /** The term in which this voter leads and can answer; 0: it does not. */
+    /** Returns the term in which this voter is a ready leader, or 0 if it is not. */
     private long leaderTerm() {
         var info = division().getInfo();
         var role = info.getRoleInfoProto();
@@ -211,7 +217,10 @@ final class VoterRequestHandler {
                         "This voter is inactive: its data was rolled back, or the rollback check is still pending"));
     }
 
-    /** What is applied is looked up before the copy is, which then holds no less. */
+    /**
+     * Reads the applied index before running the query, so that the result reflects at least that
+     * index.
+     */
     private CompletableFuture<VoterResponse> onLogStateQuery(byte[] query) {
         if (isInactive.getAsBoolean()) {
             return inactiveFailure();
@@ -246,7 +255,10 @@ final class VoterRequestHandler {
         }
     }
 
-    /** A voter that leads writes nothing into the log that others would end for. */
+    /**
+     * Submits a command. A leader validates it first, because an undecodable entry would make the
+     * voters exit.
+     */
     private CompletableFuture<VoterResponse> write(ByteString command) {
         if (division().getInfo().isLeader()) {
             try {
@@ -266,8 +278,8 @@ final class VoterRequestHandler {
                         .setMessage(Message.valueOf(command))
                         .setType(RaftClientRequest.writeRequestType())
                         .build();
-        // Ratis works on a request in a few threads, and this is called in one of them: it must not
-        // wait here for another of them.
+        // This code runs in a small Ratis thread pool, so it must not block on another thread of
+        // that pool.
         return CompletableFuture.supplyAsync(() -> submit(request), executor)
                 .thenCompose(reply -> reply)
                 .handle(VoterRequestHandler::toResponse);
@@ -306,9 +318,8 @@ final class VoterRequestHandler {
     }
 
     /**
-     * Has the leader, which this voter must be, count these from now on instead of those.
-     *
-     * @param to the new ones' addresses by their Raft ids
+     * Replaces the Raft configuration. This voter must be the leader.
+     * @param to the new voters' addresses, by Raft ID
      */
     CompletableFuture<VoterResponse> changeVoters(VoterConfiguration from, Map<String, String> to) {
         return configure(
@@ -317,8 +328,8 @@ final class VoterRequestHandler {
     }
 
     /**
-     * Changes which voters are counted. That is asked for even if nothing changes: only the leader
-     * knows whether what is known here is committed.
+     * Submits a configuration change. An unchanged configuration is submitted too, because only the
+     * leader can tell whether it is committed.
      */
     private CompletableFuture<VoterResponse> configure(List<RaftPeer> from, List<RaftPeer> to) {
         var request =
@@ -349,7 +360,7 @@ final class VoterRequestHandler {
             @org.jspecify.annotations.Nullable RaftClientReply reply,
             @org.jspecify.annotations.Nullable Throwable failure) {
         if (reply != null && reply.isSuccess()) {
-            // A change of who is counted has no answer but that it is done.
+            // The reply to a configuration change has no message.
             var message = reply.getMessage();
             return new VoterResponse.Applied(
                     message == null ? new byte[0] : message.getContent().toByteArray());

@@ -2,46 +2,47 @@ package dev.belay.persistence.raft;
 
 import dev.belay.persistence.raft.WireReader.MalformedException;
 
-/** What one voter answers to a read or a write that was put to it. */
+/** A single voter's response to a request. */
 @SuppressWarnings("ArrayRecordComponent")
 sealed interface VoterResponse {
     /**
-     * The answer to a read.
-     *
-     * @param term the newest that it knows of
-     * @param leaderTerm the term in which it led, and had applied all that was committed before, when
-     *     it looked into its copy; 0: it did not lead, and did not look
-     * @param leader whom it takes for the leader; empty: nobody
-     * @param reply out of its copy, when it led
+     * The response to a {@link QuorumRead}. Only a leader that has applied all earlier commits runs
+     * the query.
+     * @param term the latest term that the voter has seen
+     * @param leaderTerm the term in which the voter ran the query as leader, or 0 if it did not run
+     * the query
+     * @param leader the ID of the leader known to the voter, or empty
+     * @param reply the query result, if the voter ran the query
      */
     record Read(long term, long leaderTerm, String leader, byte[] reply) implements VoterResponse {}
 
-    /** The answer to a write that a majority has stored: what came of it. */
+    /** The result of a write that a majority has stored. */
     record Applied(byte[] reply) implements VoterResponse {}
 
     /**
-     * The answer to a write that this voter can not take. {@code leader} may; empty: nobody is
-     * known.
+     * This voter cannot accept the write.
+     * @param leader the voter to try instead, or empty if no leader is known
      */
     record Redirect(String leader, String reason) implements VoterResponse {}
 
-    /** The answer to a write that the voters' copies can not take, now or later. */
+    /** The write failed permanently. */
     record Failed(String reason) implements VoterResponse {}
 
-    /** The answer to a look into the voter's own copy, which may lag. */
+    /** The result of a query against the voter's local copy, which may lag. */
     record LocalRead(byte[] reply) implements VoterResponse {}
 
     /**
-     * The answer to a voter that forgot what it stored, and asks how it stands.
-     *
-     * @param appliedIndex the newest Raft entry that is in this voter's copy
-     * @param lastLogIndex the newest one that it stored; -1: none ever
-     * @param reply what its copy says of that voter
+     * The response to an {@link EmptyVoterCheck}, in which a voter asks whether it has participated
+     * before.
+     * @param appliedIndex the last Raft entry that the responder has applied
+     * @param lastLogIndex the last entry in the responder's log, or -1 if it has never stored any
+     * @param reply the asking voter's registration, as stored by the responder
      */
     record LogState(long appliedIndex, long lastLogIndex, byte[] reply) implements VoterResponse {}
 
     /**
-     * The answer to a voter that tells its age: how old the other one remembered it to be before.
+     * The response to a rollback check. It holds the counter previously recorded for the asking
+     * voter (see {@link VoterAges}).
      */
     record Age(long recordedAge) implements VoterResponse {}
 

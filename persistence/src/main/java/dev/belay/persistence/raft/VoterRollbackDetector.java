@@ -11,26 +11,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notices when this voter's folder was set back: restored from a copy, or with its whole machine
- * from a snapshot. Its log looks whole then, but lacks what the voter acknowledged since. With its
- * vote somebody could be elected who lacks that, too, and it would be lost.
+ * Detects that this Raft voter's directory was rolled back, for example by restoring a backup or a
+ * machine snapshot. The log then looks intact but lacks entries that the voter has acknowledged.
+ * Those entries would be lost if the voter helped to elect a leader that also lacks them.
  *
- * <p>The voter grows older while it takes part, and tells the others its age ({@link VoterAges}).
- * After a start it has no say before so many of them have answered that they and it are a majority;
- * without them nothing can be decided anyway. What it cannot notice is a copy that is newer than
- * the last time when those who answer heard from it.
+ * <p>A participating voter periodically increments a counter, its <em>age</em>, and reports it to
+ * the other voters ({@link VoterAges}). After a rollback, its age is lower than the value that they
+ * have recorded. A starting voter therefore participates only after a majority, including itself,
+ * has checked its age. The wait costs no availability, because Raft needs a majority anyway. A
+ * rollback goes undetected if it only undoes changes made after the last report to that majority.
  */
 final class VoterRollbackDetector {
     private static final Logger LOG = LoggerFactory.getLogger(VoterRollbackDetector.class);
 
-    /** How often the voter grows older: each voter stores that. */
+    /** Each increment costs a disk write on every voter. */
     static final Duration AGE_INCREMENT_INTERVAL = Duration.ofSeconds(30);
 
     private static final Duration RETRY_DELAY = Duration.ofMillis(100);
 
     /**
-     * By how much a voter that begins anew is older than an answer says. Somebody who is away may
-     * remember some steps more than those who answer.
+     * Added to the recorded age when a voter starts over, because an unreachable voter may have
+     * recorded a slightly higher age.
      */
     private static final long NEW_VOTER_AGE_MARGIN = 1000;
 
@@ -46,11 +47,10 @@ final class VoterRollbackDetector {
     private volatile boolean isRolledBack;
 
     /**
-     * @param isNew whether the voter begins with an empty folder, and may: then it takes the age
-     *     that others remember
-     * @param hasDynamicVoters whether voters come and go
-     * @param onRollback called when somebody remembers the voter to be older than it is; it may be
-     *     called again
+     * Creates a detector.
+     * @param isNew whether the voter may start with an empty directory. It then takes its age from
+     * the other voters' records.
+     * @param onRollback called, possibly more than once, when a rollback is detected
      */
     VoterRollbackDetector(
             JournalClient client,
@@ -68,11 +68,10 @@ final class VoterRollbackDetector {
     }
 
     /**
-     * Asks the others. When enough of them have answered, the voter grows older for as long as the
-     * caller lives. Until then it does not: else one that was set back would pass what the others
-     * remember while it waits for them.
-     *
-     * @return completes when enough have answered, and none remembers the voter to be older
+     * Starts the check. The periodic increments begin only after the check passes, because a
+     * rolled-back voter could otherwise catch up with its recorded age while waiting for responses.
+     * They continue until the client closes.
+     * @return a future that completes when a majority has responded and no rollback was detected
      */
     CompletableFuture<Void> start() {
         contactNewVoters();
@@ -80,7 +79,10 @@ final class VoterRollbackDetector {
         return verified.thenRun(this::incrementAge);
     }
 
-    /** Where voters come and go, there may be some that were not told yet. */
+    /**
+     * Contacts each voter that has not been contacted yet. With dynamic membership, new voters can
+     * appear at any time.
+     */
     private void contactNewVoters() {
         client.otherVoters().stream().filter(contactedVoters::add).forEach(this::sendAgeWithRetry);
     }
@@ -92,7 +94,7 @@ final class VoterRollbackDetector {
         client.schedule(AGE_INCREMENT_INTERVAL, this::incrementAge);
         try {
             ages.advanceTo(localVoterId, ages.get(localVoterId) + 1);
-            // Who has not answered since the start is still being told.
+            // Voters that have never responded are still covered by the retry loop.
             for (var peer : client.otherVoters()) {
                 if (respondedVoters.contains(peer)) {
                     sendAge(peer, ages.get(localVoterId));
@@ -124,7 +126,6 @@ final class VoterRollbackDetector {
         }
     }
 
-    /** Whether this voter grew older since it told that age; the others have to know at once. */
     private boolean hasAgeIncreasedSince(long sentAge) {
         try {
             return ages.get(localVoterId) > sentAge;
@@ -133,7 +134,10 @@ final class VoterRollbackDetector {
         }
     }
 
-    /** Where voters come and go, who is asked first says who they are: that may have changed. */
+    /**
+     * Sends the age. With dynamic membership, first fetches the peer's voter configuration, which
+     * may be newer.
+     */
     private CompletableFuture<Void> sendAge(RaftPeerId peer, long age) {
         return (hasDynamicVoters
                         ? client.fetchConfiguration(peer)
@@ -144,7 +148,7 @@ final class VoterRollbackDetector {
 
     private void onResponse(RaftPeerId peer, long recordedAge) {
         try {
-            // The age by now: answers to two messages may overtake each other.
+            // Compare with the current age, because responses can arrive out of order.
             long age = ages.get(localVoterId);
             if (recordedAge > age && !isNew) {
                 LOG.error(

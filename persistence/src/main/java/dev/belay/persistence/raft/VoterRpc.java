@@ -33,8 +33,8 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Ratis over gRPC, with {@link DurableAppends} and {@link VotingPermit} between the wire and a voter.
- * Ratis makes one by this class' name.
+ * Wraps the gRPC transport of Ratis, so that requests pass through {@link DurableAppends} and
+ * {@link VotingPermit}. Ratis instantiates this class by name.
  */
 final class VoterRpc implements RpcType {
     @Override
@@ -46,7 +46,7 @@ final class VoterRpc implements RpcType {
     private static final String INACTIVE_MESSAGE =
             "This voter is inactive until it has verified that its data was not rolled back";
 
-    /** What voters ask each other: the methods of {@link RaftServer} by which they do. */
+    /** The {@link RaftServer} methods that handle requests between voters. */
     private static final Set<String> RAFT_PROTOCOL_METHODS =
             Set.of(
                     "requestVote",
@@ -56,7 +56,7 @@ final class VoterRpc implements RpcType {
                     "startLeaderElection",
                     "readIndexAsync");
 
-    /** What a server of this kind is built with. */
+    /** Returns the parameters that a Raft server needs to use this transport. */
     static Parameters parameters(VotingPermit permit) {
         var parameters = new Parameters();
         parameters.put(PERMIT_KEY, permit, VotingPermit.class);
@@ -97,7 +97,7 @@ final class VoterRpc implements RpcType {
             return VoterRpc.this;
         }
 
-        /** Asks others for their votes only while this voter has a say. */
+        /** Blocks outgoing vote requests unless this voter is permitted to participate. */
         private RaftServerRpc guardVoteRequests(GrpcServicesImpl grpcServices) {
             return proxy(
                     RaftServerRpc.class,
@@ -110,9 +110,9 @@ final class VoterRpc implements RpcType {
         }
 
         /**
-         * Ratis' own (3.3.0) believes that it always has something to send while it has no
-         * connection, finds nothing, and looks again at once until the next heartbeat is due. So a
-         * leader would keep a processor busy at the very moment when a server died.
+         * Avoids a busy loop. While it has no connection to a follower, the default appender of
+         * Ratis 3.3.0 spins until the next heartbeat is due. The leader would therefore saturate a
+         * CPU during a failover.
          */
         private final class Appender extends GrpcLogAppender {
             private Appender(
@@ -125,7 +125,10 @@ final class VoterRpc implements RpcType {
                 return hasAppendEntries() || getHeartbeatWaitTimeMs() <= 0;
             }
 
-            /** Ratis would take the server's, which is wrapped, for its own class. */
+            /**
+             * Returns the unwrapped services. The inherited method casts to {@code
+             * GrpcServicesImpl}, which would fail for the proxy.
+             */
             @Override
             public GrpcServicesImpl getServerRpc() {
                 return Objects.requireNonNull(services);
@@ -172,10 +175,10 @@ final class VoterRpc implements RpcType {
     }
 
     /**
-     * A voter has in common with a leader what the leader sends, and what is up to the entry before
-     * that, if it names one. Of a request that names none, Ratis (3.3.0) takes one entry more for
-     * committed: the voter's own, which the leader may not have. Then the voter refuses the one
-     * that the leader has there, for ever.
+     * Limits the commit index to the entries that are known to match the leader's log. If a request
+     * has no previous-log field, only the entries in the request are known to match. Ratis 3.3.0
+     * also commits the next local entry, which the leader may not have. The voter would then reject
+     * the leader's entry at that index forever.
      */
     private static AppendEntriesRequestProto capLeaderCommit(
             AppendEntriesRequestProto request) {
@@ -219,8 +222,9 @@ final class VoterRpc implements RpcType {
         }
 
         /**
-         * Ratis (3.3.0) looks only at the group of a request. So a node would answer for a vote
-         * that it is to get, with the log of the one that it has.
+         * Checks the recipient, because Ratis 3.3.0 checks only the group. When a node is assigned
+         * a new voter ID, its old voter may still be listening on the same address, and must not
+         * respond to requests for the new ID.
          */
         private boolean isForAnotherVoter(@Nullable Object request) {
             var voter =

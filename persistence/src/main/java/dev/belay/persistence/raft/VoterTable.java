@@ -6,23 +6,23 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Which voters took part in the journal. One of them that comes with an empty folder has forgotten
- * what it acknowledged and whom it voted for: see {@link EmptyVoterCheck}.
+ * Records which voters have participated in the journal. If such a voter starts with an empty
+ * directory, it has lost its acknowledged entries and its votes. See {@link EmptyVoterCheck}.
  */
 final class VoterTable {
-    /** What the journal knows of a voter. */
     enum Participation {
-        /** The voter never took part, so it has forgotten nothing that counts. */
+        /** The voter has never participated, so it cannot have lost any data. */
         NONE,
+        /** The voter has taken part in the journal, so the cluster relies on its data. */
         TAKEN,
-        /** The voter took part, and counts no longer; it may begin anew. */
+        /** The voter has participated, but was removed and may start over with an empty log. */
         READMITTED
     }
 
     /**
-     * How a voter stands.
-     *
-     * @param revision how often that changed: of two voters' copies the one with more is newer
+     * A voter's row in this table.
+     * @param revision increases with every change, so that the newer of two versions of the row can
+     * be identified
      */
     record Registration(Participation participation, long revision) {
         static final Registration UNREGISTERED = new Registration(Participation.NONE, 0);
@@ -36,7 +36,7 @@ final class VoterTable {
         }
     }
 
-    /** A key that is no voter's name: here is who votes. */
+    /** This key cannot collide with a voter's name. */
     private static final String CURRENT_VOTERS_KEY = "=";
 
     private final JournalStore store;
@@ -50,14 +50,14 @@ final class VoterTable {
         return row == null ? Registration.UNREGISTERED : Registration.read(new WireReader(row));
     }
 
-    /** Notes the voters that Raft has, where they come and go. */
+    /** Stores the current Raft voters. Used only with dynamic membership. */
     void setVoters(Collection<String> ids) {
         var out = new WireWriter().i32(ids.size());
         ids.stream().sorted().forEach(out::text);
         store.map(Table.VOTERS).put(CURRENT_VOTERS_KEY, out.toBytes());
     }
 
-    /** The voters that Raft has; empty: those of the settings, which never change. */
+    /** Returns the current Raft voters, or empty if membership is static. */
     Optional<List<String>> voters() {
         return Optional.ofNullable(store.map(Table.VOTERS).get(CURRENT_VOTERS_KEY))
                 .map(WireReader::new)
@@ -68,9 +68,7 @@ final class VoterTable {
         setParticipation(voter, Participation.TAKEN);
     }
 
-    /**
-     * Lets a voter begin anew. One that never took part needs no permission, so nothing changes.
-     */
+    /** Allows a voter to start over. Has no effect on a voter that has never participated. */
     void readmit(String voter) {
         if (registration(voter).participation() != Participation.NONE) {
             setParticipation(voter, Participation.READMITTED);

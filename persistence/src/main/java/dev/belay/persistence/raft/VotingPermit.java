@@ -1,9 +1,9 @@
 package dev.belay.persistence.raft;
 
 /**
- * Whether this voter has a say: only then it votes, stands for election, acknowledges entries, and
- * tells others what its copy of the journal holds. A voter that starts with a log has none until it
- * knows that its folder was not set back, see {@link VoterRollbackDetector}.
+ * Controls whether this voter may vote, start elections, acknowledge entries and report the
+ * contents of its journal copy. A voter that starts with an existing log gets the permit only after
+ * {@link VoterRollbackDetector} has ruled out a rollback.
  */
 final class VotingPermit {
     private volatile boolean granted;
@@ -13,12 +13,15 @@ final class VotingPermit {
         return granted;
     }
 
-    /** Without effect once it was taken: what was found out by then may be told late. */
+    /**
+     * Grants the permit unless it has been revoked. Revocation takes precedence, because a delayed
+     * call may arrive after a rollback was detected.
+     */
     synchronized void grant() {
         granted = !revoked;
     }
 
-    /** For good. */
+    /** Revokes the permit permanently. */
     synchronized void revoke() {
         revoked = true;
         granted = false;

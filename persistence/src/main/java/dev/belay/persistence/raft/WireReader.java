@@ -8,11 +8,11 @@ import java.util.UUID;
 import java.util.function.Supplier;
 
 /**
- * Reads a message field by field. Lengths are compared with what is left before anything is
- * allocated, so damaged bytes end in {@link MalformedException} and in nothing else.
+ * Reads a binary message field by field. Lengths are checked against the remaining input before any
+ * allocation, so corrupt input can only cause a {@link MalformedException}.
  */
 final class WireReader {
-    /** The bytes are not a message of this codec. */
+    /** Thrown when the input is not a valid message. */
     static final class MalformedException extends RuntimeException {
         MalformedException(String message) {
             super(message);
@@ -81,7 +81,7 @@ final class WireReader {
         return new String(bytes(), StandardCharsets.UTF_8);
     }
 
-    /** A list whose items take at least {@code minItemBytes} bytes each. */
+    /** Reads a list whose items each take at least the given number of bytes. */
     <T> List<T> list(int minItemBytes, Supplier<T> itemReader) {
         int count = i32();
         requireRemaining(count < 0 ? count : (long) count * minItemBytes);
@@ -96,7 +96,6 @@ final class WireReader {
         return in.hasRemaining();
     }
 
-    /** Checks that the message ends here. */
     void expectEnd() {
         if (in.hasRemaining()) {
             throw new MalformedException(in.remaining() + " bytes after the end of the message");

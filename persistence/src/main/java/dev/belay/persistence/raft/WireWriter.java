@@ -49,7 +49,7 @@ final class WireWriter {
         return i32(value.length).write(() -> out.write(value));
     }
 
-    /** The bytes as they are, without their length: only as the last field. */
+    /** Writes bytes without a length prefix. This must be the last field. */
     WireWriter remainingBytes(byte[] value) {
         return write(() -> out.write(value));
     }

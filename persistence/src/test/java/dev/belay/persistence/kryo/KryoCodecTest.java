@@ -202,7 +202,7 @@ class KryoCodecTest {
 
     record OldLetter(OldAddress to, List<Object> copies) {}
 
-    /** The record itself is as it was, and one in it is not. */
+    /** The outer record's layout is unchanged, but a nested record has a new component. */
     @Test
     void upcastsLegacyNestedTypesInFieldsAndCollections() throws Exception {
         var oldCodec =
@@ -241,7 +241,7 @@ class KryoCodecTest {
 
     record TownList(List<Object> towns) {}
 
-    /** As an older and a newer node have it, which work side by side. */
+    /** Returns a codec that registers the class of {@code defaults} as an extensible record. */
     private static KryoCodec townCodec(Record defaults, int... laterCounts) {
         return KryoCodec.of(
                 List.of(registry -> {
@@ -350,7 +350,6 @@ class KryoCodecTest {
                 .isEqualTo(new NewTownHolder(extendedTownWithDefaults("Ulm", 9)));
     }
 
-    /** The release before the record could grow reads it, too, until somebody uses what is new. */
     @Test
     void writesLegacyFormatUnlessNewComponentIsUsed() throws Exception {
         var oldCodec =

@@ -10,7 +10,9 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** What is registered can be written: a part that was forgotten shows here, not in a cluster. */
+/**
+ * Detects unregistered nested types, which would otherwise fail to serialize in a running cluster.
+ */
 class NestedTypeRegistrationTest {
     @Test
     void nestedTypesOfRegisteredRecordsAreRegistered() {
@@ -28,14 +30,16 @@ class NestedTypeRegistrationTest {
                 .isSubsetOf(registered);
     }
 
-    /** A question to a server names its answer in the interface that it implements. */
+    /**
+     * Returns the record's component types and interfaces. The interfaces matter because a query
+     * message declares its response type as a type argument of its interface.
+     */
     private static Stream<Type> referencedTypes(Class<?> type) {
         return Stream.concat(
                 Arrays.stream(type.getRecordComponents()).map(RecordComponent::getGenericType),
                 Arrays.stream(type.getGenericInterfaces()));
     }
 
-    /** Belay's own records and enums in it. */
     private static Stream<Class<?>> recordsAndEnumsIn(Type type) {
         return switch (type) {
             case ParameterizedType parameterized ->

@@ -39,13 +39,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Nodes of the release before this one, whose own classes are at work here, understand all that
- * this build stores and sends until the cluster has the next version; and this build understands
- * them.
+ * Checks that this build and the last release can read each other's serialized data, using the
+ * release's actual classes. The test covers everything that may be stored or sent during a rolling
+ * update, before the cluster version is upgraded.
  */
 @Tag("update")
 class ReleaseCompatibilityTest {
-    /** Class names in the last release's jars. They do not follow renames. */
+    /** The class names in the last release's jars. Do not update them when a class is renamed. */
     private static final ClassNames RELEASED_NAMES =
             new ClassNames(
                     "dev.belay.persistence.kryo.KryoSerializer",
@@ -78,13 +78,13 @@ class ReleaseCompatibilityTest {
     private static Node currentNode;
 
     /**
-     * @param initialCount how many components the record has always had
+     * An extensible record's defaults, and its number of components in the first cluster version.
      */
     private record ExtensibleRecord(Object defaults, int initialCount) {}
 
     private record ClassNames(String serializer, List<String> registrars, List<String> states) {}
 
-    /** One build's serializer, as a node of it has it. */
+    /** One build's serializer, configured as on a real node. */
     private record Node(
             ClassLoader classLoader,
             ClassNames names,
@@ -110,7 +110,10 @@ class ReleaseCompatibilityTest {
                     classLoader, names, system, (SerializerWithStringManifest) serializer, new HashMap<>());
         }
 
-        /** What it stores and sends, by the names of that, and all that may be in it by numbers. */
+        /**
+         * Returns all registered types, keyed by class ID. Persisted types and messages have a
+         * second entry, keyed by manifest.
+         */
         Map<Object, Class<?>> registeredTypes() throws ReflectiveOperationException {
             var registered = new LinkedHashMap<Object, Class<?>>();
             for (var name : names.registrars()) {
@@ -133,7 +136,10 @@ class ReleaseCompatibilityTest {
             return registered;
         }
 
-        /** Recognizes a registration by its arguments, as method names may differ between builds. */
+        /**
+         * Records one call to the registry. The kind of call is inferred from its arguments,
+         * because method names may differ between builds.
+         */
         private void recordRegistration(Object[] arguments, Map<Object, Class<?>> registered) {
             if (!(arguments[0] instanceof Integer id)) {
                 return;
@@ -152,7 +158,10 @@ class ReleaseCompatibilityTest {
             }
         }
 
-        /** The same record as nobody could tell it from an older one. */
+        /**
+         * Returns the value with defaults in all components that were added after the first cluster
+         * version.
+         */
         Object withoutAddedComponents(Object value) {
             var extensible = extensibleRecords.get(value.getClass());
             if (extensible == null) {
@@ -207,7 +216,10 @@ class ReleaseCompatibilityTest {
         assertThat(roundTripFailures(releasedNode, currentNode)).isEmpty();
     }
 
-    /** What comes back from the other node as something else, or not at all; by its name. */
+    /**
+     * Sends random values from one node to the other and back. Returns the first error for each
+     * manifest.
+     */
     private static Map<String, String> roundTripFailures(Node from, Node to) throws Exception {
         var failures = new TreeMap<String, String>();
         var generator = from.valueGenerator();
@@ -217,7 +229,8 @@ class ReleaseCompatibilityTest {
             }
             int sentCount = 0;
             for (int i = 0; i < SAMPLES_PER_TYPE; i++) {
-                // Of what has many new components, hardly any value would have none of them.
+                // Reset added components in every other sample, because random values would rarely
+                // leave them all at their defaults.
                 var value =
                         i % 2 == 0
                                 ? generator.generate(registration.getValue())
@@ -238,7 +251,10 @@ class ReleaseCompatibilityTest {
         return CODEC.requiredVersion(value);
     }
 
-    /** Whether the whole type is new. It may have been renamed, or moved to another package. */
+    /**
+     * Returns whether the last release lacks the type. Types are matched by class ID or manifest,
+     * because a class may have been renamed or moved.
+     */
     private static boolean isNewSinceLastRelease(Class<?> type) throws ReflectiveOperationException {
         var releasedTypes = releasedNode.registeredTypes();
         return currentNode.registeredTypes().entrySet().stream()
@@ -246,7 +262,11 @@ class ReleaseCompatibilityTest {
                 .noneMatch(entry -> releasedTypes.containsKey(entry.getKey()));
     }
 
-    /** Compares values of two builds by position, because a round trip would undo a swap. */
+    /**
+     * Compares a sent value with the value that the other build read. Record components are
+     * compared by position. This detects swapped components, which a round trip would hide by
+     * swapping them back.
+     */
     private static boolean matches(Object sent, Object received) {
         return switch (sent) {
             case Record _ -> {

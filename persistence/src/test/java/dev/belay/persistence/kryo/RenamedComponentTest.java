@@ -8,7 +8,10 @@ import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** A build in which a record component was renamed exchanges messages with one from before. */
+/**
+ * Checks that {@link WireName} keeps messages compatible between builds when a record component is
+ * renamed. Components are serialized in the alphabetical order of their wire names.
+ */
 class RenamedComponentTest {
     record BeforeRename(@WireName("primary") String first, @WireName("holder") String second) {}
 

@@ -76,7 +76,11 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-/** What every released version stored can be read by this one. */
+/**
+ * Checks that this build can read the data stored by every release. The samples are compared with
+ * golden files, so their manifests and values, including the wording of their strings, must not
+ * change.
+ */
 class StoredTypesTest {
     private static final List<KryoTypes> TYPES =
             List.of(new ModelTypes(), new DecisionTypes(), new MessageTypes());
@@ -165,7 +169,7 @@ class StoredTypesTest {
                     List.of(new DiskHistory.EpochRange(new Epoch(2), new Epoch(3))),
                     true);
 
-    /** With all that format 1 did not have. */
+    /** A VM that uses all features added in storage format 2 (see {@link LegacyVm}). */
     private static final Vm FORMAT_2_VM =
             new Vm(
                     new Vm.Intent(FORMAT_2_SPEC, DesiredState.RUNNING, false, Optional.empty()),
@@ -185,7 +189,7 @@ class StoredTypesTest {
                             new Vm.SecondarySearch(2, PLACEMENT_REFUSALS), Optional.of(SECONDARY_RUN_RIGHT), List.of(PRIMARY_RUN_RIGHT)),
                     Optional.of(new Vm.Problem(TIMESTAMP, "its guest resets itself")));
 
-    /** With something in every component, and no two alike. */
+    /** A VM with a distinct value in every component. */
     private static final Vm FULLY_POPULATED_VM =
             FORMAT_2_VM.withIntent(
                     FORMAT_2_VM.intent()
@@ -236,7 +240,10 @@ class StoredTypesTest {
         GoldenFiles.check(TYPES, GOLDEN_DIRECTORY, samples());
     }
 
-    /** So nodes of that release read what this one stores, and a cluster can go back to it. */
+    /**
+     * Nodes that run the second release must be able to read this build's data, so that an update
+     * can be rolled back.
+     */
     @Test
     void typesContainingVmAreWrittenInFormatOfSecondRelease() throws IOException {
         var codec = KryoCodec.of(TYPES);
@@ -272,7 +279,7 @@ class StoredTypesTest {
         return samples;
     }
 
-    /** They are stored by name, and not each is in a sample. */
+    /** Enum constants are stored by name, and the samples do not cover all of them. */
     @Test
     void enumConstantsKeepTheirNames() throws IOException {
         var constants =
@@ -669,7 +676,10 @@ class StoredTypesTest {
     }
 
     /**
-     * @param pairStateVersion the version of the states of two servers, which came later than the others
+     * Returns a sample of each VM state, keyed by manifest.
+     * @param pairStateVersion the manifest version of {@code Syncing}, {@code Lockstep} and {@code
+     * GoingSolo}. These states were added later, so their version is one lower than that of the
+     * other states.
      */
     private static Map<String, Object> statesOf(Vm vm, int pairStateVersion) {
         int version = pairStateVersion + 1;

@@ -42,20 +42,21 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * What a voter acknowledges is in its log and on its disk, also when it hears something while it
- * still writes what it heard before. The voter c is real; this test is its leaders, a and b.
+ * Checks that a Raft voter acknowledges only entries that are in its log and on its disk, even if
+ * requests arrive while it is still writing. Voter "c" is a real Ratis server, and the test
+ * impersonates the leaders "a" and "b".
  */
 class AcknowledgedEntriesTest {
     private static final int ROUNDS = 5;
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
-    /** Takes a while to be written, and is less than a voter takes at once. */
+    /** Slow to write, but still within the request size limit. */
     private static final int LARGE_BYTES = 4_000_000;
 
     private static final int SMALL_BYTES = 100;
     private static final long NOTHING_COMMITTED = RaftLog.INVALID_LOG_INDEX;
 
-    /** The answer to an append, and what the voter had when it came. */
+    /** The reply to an append, and the state of the voter's log at the time of the reply. */
     private record AppendOutcome(AppendEntriesReplyProto reply, long nextIndex, long flushedIndex) {}
 
     private final List<ServerSocket> unresponsiveSockets = new ArrayList<>();
@@ -69,7 +70,7 @@ class AcknowledgedEntriesTest {
         var settings = TestVoters.createUnstarted(directory, 3, defaults -> defaults).settings("c");
         var address = Objects.requireNonNull(settings.voters().get("c"));
         int port = port(address);
-        // Whoever asks them for a vote waits for an answer that does not come.
+        // Voters "a" and "b" accept connections, but never reply to vote requests.
         for (var leader : List.of("a", "b")) {
             unresponsiveSockets.add(
                     new ServerSocket(
@@ -123,7 +124,7 @@ class AcknowledgedEntriesTest {
     @Test
     void newLeaderEntriesReplaceOldLeaderEntries() throws Exception {
         for (int firstIndex = 0; firstIndex < ROUNDS; firstIndex++) {
-            // Odd terms are a's, even ones b's.
+            // Voter "a" leads in odd terms, and "b" in even terms.
             long term = 2 * firstIndex + 1;
             var oldAppend = send("a", term, firstIndex, LARGE_BYTES);
             awaitInMemory(firstIndex);
@@ -131,7 +132,7 @@ class AcknowledgedEntriesTest {
             awaitSuccess(send("b", term + 1, firstIndex, SMALL_BYTES));
 
             assertThat(log.getTermIndex(firstIndex).getTerm()).isEqualTo(term + 1);
-            // Acknowledged before, or not at all.
+            // The old append may succeed or fail, but must complete.
             oldAppend.handle((_, _) -> true).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         }
     }
@@ -150,8 +151,9 @@ class AcknowledgedEntriesTest {
     }
 
     /**
-     * A candidate that hears of a leader first waits for its own election to end. Meanwhile another
-     * one may ask it for its vote, and must not get it and leave the entry acknowledged.
+     * Before Ratis processes an append on a candidate, it waits for the candidate's election to
+     * end. If a vote request for a newer term arrives during that wait, the voter must not both
+     * grant the vote and acknowledge the entry.
      */
     @Test
     void doesNotAcknowledgeEntryAfterVotingInNewerTerm() throws Exception {
@@ -172,8 +174,8 @@ class AcknowledgedEntriesTest {
     }
 
     /**
-     * Only this voter got the first leader's entry. The second leader lacks it, and has committed
-     * its own in that place.
+     * Only this voter received the first leader's entry. The second leader has committed a
+     * different entry at that index.
      */
     @Test
     void heartbeatDoesNotCommitEntryThatLeaderLacks() throws Exception {
@@ -186,7 +188,7 @@ class AcknowledgedEntriesTest {
         assertThat(log.getTermIndex(0).getTerm()).isEqualTo(2);
     }
 
-    /** The same with a second entry, while the second leader begins with one that all have. */
+    /** The second leader shares entry 0 with this voter, but has committed a different entry 1. */
     @Test
     void appendDoesNotCommitEntryBeyondItsBatch() throws Exception {
         awaitSuccess(send("a", 1, 0, SMALL_BYTES, SMALL_BYTES));
@@ -221,7 +223,7 @@ class AcknowledgedEntriesTest {
         return outcome.reply().getResult() == AppendResult.SUCCESS;
     }
 
-    /** Until an entry is in the log's memory; it is not on the disk by that. */
+    /** Waits until an entry is in the in-memory log, though not necessarily on disk. */
     private void awaitInMemory(int index) {
         spinUntil(() -> log.getNextIndex() > index);
     }
@@ -243,7 +245,7 @@ class AcknowledgedEntriesTest {
         return send(request(leader, term, firstIndex, sizes));
     }
 
-    /** Each on a stream of its own, as after a broken connection. */
+    /** Sends the request on a new stream, as a leader does after a reconnect. */
     private CompletableFuture<AppendOutcome> send(AppendEntriesRequestProto request) {
         var outcome = new CompletableFuture<AppendOutcome>();
         var requests =

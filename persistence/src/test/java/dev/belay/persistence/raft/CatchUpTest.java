@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** A voter that was away, or whose store is lost, comes to hold everything again. */
+/** Checks that a voter catches up after downtime or the loss of its store. */
 @Execution(ExecutionMode.CONCURRENT)
 class CatchUpTest {
     private static final int SNAPSHOT_THRESHOLD = 20;
@@ -53,7 +53,6 @@ class CatchUpTest {
         }
     }
 
-    /** Index of the oldest entry in the voter's Raft log. */
     private long firstLogIndex(String name) throws IOException {
         try (var files = Files.walk(directory.resolve(name).resolve("raft"))) {
             return files.map(file -> String.valueOf(file.getFileName()))
@@ -63,7 +62,7 @@ class CatchUpTest {
                     .min()
                     .orElse(0);
         } catch (java.io.UncheckedIOException e) {
-            // A file was dropped meanwhile.
+            // A file was deleted during the scan.
             return 0;
         }
     }
@@ -74,7 +73,8 @@ class CatchUpTest {
             voters.awaitLeader();
             write(voters.journal("a"), 1, 5);
             voters.stop("c");
-            // Ratis drops its log in files of 8 MiB.
+            // Ratis purges only whole 8 MiB log segments, so large events are needed to trigger a
+            // purge.
             var largePayload = new byte[250_000];
             for (long i = 6; i <= 50; i++) {
                 assertThat(get(voters.journal("a").append(event("vm|a", i, largePayload))))
@@ -91,7 +91,7 @@ class CatchUpTest {
 
             assertHistory(restartedVoter, eventCount);
             assertThat(firstLogIndex("c")).as("first log index after installing a snapshot").isPositive();
-            // And it is a full voter again: it carries a majority with b alone.
+            // Voter c is fully functional again, and forms a majority with b.
             voters.stop("a");
             write(restartedVoter, eventCount + 1, eventCount + 5);
             assertHistory(restartedVoter, eventCount + 5);
@@ -113,7 +113,7 @@ class CatchUpTest {
             voters.stopAll();
             Files.delete(storeFile("a"));
             Files.write(storeFile("b"), new byte[100], StandardOpenOption.TRUNCATE_EXISTING);
-            // As if the machine of c had lost its power while the store was open.
+            // Simulate a power failure on c while the store was open.
             Files.writeString(storeFile("c").resolveSibling("opened-at-boot"), "another boot");
             voters.names().forEach(voters::start);
 

@@ -5,7 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 
-/** Folders that a test takes away or puts back. */
+/** Copies and deletes directory trees, to simulate rollbacks and data loss. */
 final class DirectoryTrees {
     private DirectoryTrees() {}
 

@@ -66,7 +66,7 @@ class DurableAppendsTest {
         assertThatThrownBy(() -> get(response)).rootCause().hasMessageContaining(expectedMessage);
     }
 
-    /** It would be there long before, if it did not. */
+    /** A response that is not blocked would arrive well within this timeout. */
     private static void assertPending(CompletableFuture<AppendEntriesReplyProto> response) {
         assertThatThrownBy(() -> response.get(200, TimeUnit.MILLISECONDS))
                 .isInstanceOf(TimeoutException.class);
@@ -137,7 +137,6 @@ class DurableAppendsTest {
         assertThat(get(append(CompletableFuture.completedFuture(rejection)))).isEqualTo(rejection);
     }
 
-    /** Another append, or the end of a snapshot. */
     @Test
     void blocksAppendsAndSnapshotsUntilCurrentAppendIsInLog() throws Exception {
         var addedToLog = new CompletableFuture<Boolean>();
@@ -188,7 +187,7 @@ class DurableAppendsTest {
                 });
     }
 
-    /** Ratis drops what it has not written yet. */
+    /** Ratis drops its queued writes when it installs a snapshot. */
     @Test
     void pendingAppendsFailWhenSnapshotIsInstalled() throws Exception {
         var droppedAppend = append(new CompletableFuture<>());
@@ -242,7 +241,7 @@ class DurableAppendsTest {
         assertFails(droppedAppend, "snapshot");
     }
 
-    /** Of entries that follow a snapshot a leader may not know the one before. */
+    /** A leader may omit the previous entry when it sends entries that follow a snapshot. */
     @Test
     void capsCommitIndexWhenRequestHasNoPreviousEntry() throws Exception {
         var forwardedCommit = new AtomicLong();

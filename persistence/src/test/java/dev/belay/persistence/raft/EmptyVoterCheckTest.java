@@ -10,7 +10,11 @@ import dev.belay.persistence.raft.VoterTable.Registration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What a voter with an empty folder may conclude from what the others say. */
+/**
+ * Tests how a Raft voter with an empty directory uses its peers' reports to decide whether it has
+ * taken part in the journal before ({@code TAKEN}). A partial report comes from a peer that has not
+ * applied its whole log yet.
+ */
 class EmptyVoterCheckTest {
     private static final PeerReport EMPTY_LOG = new PeerReport(Registration.UNREGISTERED, Completeness.NOTHING_STORED);
     private static final PeerReport UNREGISTERED = completeReport(Participation.NONE, 0);

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Event-sourced actors on two nodes of one journal. */
+/** Tests event-sourced actors that run on two nodes and share one Raft journal. */
 class EntityPersistenceTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -55,10 +55,10 @@ class EntityPersistenceTest {
         voters.close();
     }
 
-    /** Stores the event, then answers. */
+    /** Persists the event, then replies. */
     private record Persist(Sample event, ActorRef<Done> replyTo) {}
 
-    /** Counts its events; its state is a snapshot-able number. */
+    /** Counts its events, and takes snapshots of the count. */
     private static final class Counter extends EventSourcedBehavior<Persist, Sample, Long> {
         Counter(String id) {
             super(PersistenceId.ofUniqueId(id));
@@ -110,7 +110,7 @@ class EntityPersistenceTest {
         var entityOnB = spawn(nodeB);
         store(nodeB, entityOnB, new TextEvent("two"));
 
-        // It replayed one event and does not know of the second.
+        // The entity on node A has seen only the first event.
         var probe = probe(nodeA);
         entityOnA.tell(new Persist(new TextEvent("late"), probe.ref()));
         probe.expectTerminated(entityOnA, TIMEOUT);
@@ -173,7 +173,7 @@ class EntityPersistenceTest {
                 .toList();
     }
 
-    /** What the second node's copy holds, once it holds all that the quorum does. */
+    /** Returns the entity's events from node B's copy, once that copy has caught up. */
     private List<String> storedTexts() {
         long highestSequenceNr = TestVoters.get(voters.journal("b").highestSequenceNr(id));
         var feed = JournalExtension.get(Adapter.toTyped(nodeB.system)).feed();

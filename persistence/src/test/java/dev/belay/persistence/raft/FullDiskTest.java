@@ -21,15 +21,15 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Voters whose disks are full. Needs root, for small disks in memory. */
+/** Tests voters whose disks are full. Needs root to mount small tmpfs file systems. */
 @Tag("journal")
 class FullDiskTest {
-    /** With a JVM's start on a busy machine. */
+    /** Allows for starting a JVM on a busy machine. */
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     private static final int DISK_BYTES = 48 << 20;
 
-    /** A few writes fit yet. */
+    /** Leaves space for a few more writes. */
     private static final int FREE_BYTES_AFTER_FILL = 3 << 20;
 
     private static final byte[] LARGE_PAYLOAD = new byte[200_000];
@@ -39,7 +39,10 @@ class FullDiskTest {
     private final List<Path> disks = new ArrayList<>();
     private final Map<String, Process> processes = new TreeMap<>();
 
-    /** What each foreign voter said last, by its first word. */
+    /**
+     * The latest output lines of each {@link VoterProcess}, by keyword: "copy" precedes the newest
+     * event offset, "obstacle" a problem, and "fatal" the reason for exiting.
+     */
     private final Map<String, Map<String, String>> outputByVoter = new ConcurrentHashMap<>();
 
     @Test
@@ -108,7 +111,7 @@ class FullDiskTest {
         }
     }
 
-    /** Without a quorum, each request is waited for. */
+    /** Uses short timeouts, because every request times out while there is no quorum. */
     private TestVoters createVoters() {
         return TestVoters.createUnstarted(
                 directory,
@@ -117,14 +120,14 @@ class FullDiskTest {
                         settings.withRequestTimeouts(Duration.ofSeconds(1), Duration.ofSeconds(2)));
     }
 
-    /** One event more; its sequence number. */
+    /** Appends one event and returns its sequence number. */
     private static long write(RaftJournal journal) {
         long sequenceNr = get(journal.highestSequenceNr("vm|a")) + 1;
         assertThat(get(journal.append(event("vm|a", sequenceNr, LARGE_PAYLOAD)))).isEqualTo(new JournalReply.Done());
         return sequenceNr;
     }
 
-    /** A busy machine may need more than one request takes to find a leader. */
+    /** Retries, because electing a leader on a busy machine may outlast the request timeout. */
     private static long writeWithRetry(RaftJournal journal) {
         return await().atMost(TIMEOUT)
                 .ignoreExceptions()
@@ -135,7 +138,7 @@ class FullDiskTest {
         try {
             acknowledged.add(write(journal));
         } catch (JournalException _) {
-            // Not acknowledged: whether it is stored does not count.
+            // An unacknowledged write may or may not be stored.
         }
     }
 
@@ -153,7 +156,7 @@ class FullDiskTest {
                     whileWaiting.run();
                     return !process.isAlive();
                 });
-        // Its last words are read by another thread.
+        // The final output is read asynchronously.
         await().atMost(TIMEOUT)
                 .untilAsserted(
                         () -> assertThat(lastOutput(name, "fatal")).contains("cluster log", "is full"));

@@ -8,7 +8,7 @@ import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.actor.BootstrapSetup;
 import org.apache.pekko.actor.setup.ActorSystemSetup;
 
-/** An actor system that persists to one of the peers. */
+/** An actor system that persists to the given journal. */
 final class JournalActorSystem implements AutoCloseable {
     private static final String CONFIG =
             """

@@ -33,10 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import scala.jdk.javaapi.CollectionConverters;
 
-/**
- * What Pekko's own compatibility suite (JournalSpec) asks of a journal, case by case, on three
- * voters.
- */
+/** Runs the cases of Pekko's journal compatibility suite (JournalSpec) against three voters. */
 class JournalContractTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long UNBOUNDED = Long.MAX_VALUE;

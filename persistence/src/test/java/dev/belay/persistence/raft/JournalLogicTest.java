@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The rules of the replicated state, on one store, without Raft. */
+/** Tests the journal's state machine logic on a single store, without Raft. */
 class JournalLogicTest {
     private static final ServerName ALPHA = new ServerName("alpha");
 
@@ -161,7 +161,7 @@ class JournalLogicTest {
             var refusal = apply(id, guardedAppend);
             assertThat(refusal).isInstanceOf(JournalReply.GuardRefused.class);
             append("server|alpha", 1, 1, admits(1));
-            // The entity was told that nothing is stored, so a late twin must not store it.
+            // The entity has received a rejection, so a delayed duplicate must not store the event.
             assertThat(apply(id, guardedAppend)).isEqualTo(refusal);
             assertThat(highestSequenceNr("vm|a")).isZero();
         }
@@ -199,12 +199,12 @@ class JournalLogicTest {
             assertThat(logic.version()).isEqualTo(2);
         }
 
-        /** Others may know the command: to pass it over is to fall apart from them. */
+        /** Other voters may support the command, so skipping it would make this voter diverge. */
         @Test
         void throwsInsteadOfSkippingUnknownCommand() {
             append("vm|a", 1, 1);
             var unknownCommand = CommandCodec.encode(request(new Command.RegisterVoter("a")));
-            unknownCommand[17] = 99; // The command's number follows the codec's version and the id.
+            unknownCommand[17] = 99; // The command code follows the codec version and request ID.
 
             assertThatThrownBy(() -> logic.apply(2, unknownCommand))
                     .isInstanceOf(UnknownCommandException.class)
@@ -220,6 +220,11 @@ class JournalLogicTest {
         }
     }
 
+    /**
+     * Tests the preconditions that events carry. Each guard refers to an incarnation (generation
+     * number) of a server, and either changes its status or gives it a run right, the permission to
+     * run a VM.
+     */
     @Nested
     class Guards {
         @Test
@@ -261,7 +266,7 @@ class JournalLogicTest {
             assertThat(append("vm|a", 1, 1, admits(1), grants(1))).isEqualTo(DONE);
             assertThat(append("vm|a", 2, 1, fences(1), grants(1)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
-            // Nothing of the refused append is kept, not even its fence.
+            // The refused append had no effect, so the server is not fenced.
             assertThat(append("vm|a", 2, 1, grants(1))).isEqualTo(DONE);
         }
 
@@ -306,6 +311,7 @@ class JournalLogicTest {
         }
     }
 
+    /** Tests when a node gets permission to create a new Pekko cluster. */
     @Nested
     class Founding {
         private final UUID runA = UUID.randomUUID();
@@ -324,7 +330,7 @@ class JournalLogicTest {
         @Test
         void requiresMajorityOfVotersToHaveBooted() {
             apply(new Command.RecordBoot("a", runA));
-            boot("x", "y"); // not voters
+            boot("x", "y"); // These nodes are not voters.
             assertThat(requestFounding("a", runA)).isInstanceOf(JournalReply.FoundingRefused.class);
             boot("b");
             assertThat(requestFounding("a", runA)).isEqualTo(new JournalReply.FoundingGranted(1));

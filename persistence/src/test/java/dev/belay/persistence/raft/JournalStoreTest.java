@@ -49,7 +49,7 @@ class JournalStoreTest {
         try (var store = JournalStore.open(file)) {
             store.commit();
             long initialSize = Files.size(file);
-            // More than MVStore would hold back by itself.
+            // Write more than MVStore would buffer by default.
             for (int i = 1; i <= 3000; i++) {
                 append(store, i);
             }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The leader hands over while writes go on. */
+/** Transfers Raft leadership while writes continue. */
 @Tag("journal")
 class LeadershipTransferTest {
     @TempDir Path directory;
@@ -79,7 +79,7 @@ class LeadershipTransferTest {
         }
     }
 
-    /** As Ratis does after some hand-overs that failed: only an election ends it. */
+    /** After some failed transfers, Ratis rejects writes until the next election. */
     @Test
     void leaderStepsDownWhenFailedTransferBlocksWrites() {
         try (var voters = TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
@@ -105,7 +105,7 @@ class LeadershipTransferTest {
         }
     }
 
-    /** No election but those that are meant, on a busy build machine, too. */
+    /** Prevents unintended elections, even on a busy build machine. */
     private static JournalSettings withLongElectionTimeouts(JournalSettings settings) {
         return settings.withElectionTimeouts(Duration.ofSeconds(3), Duration.ofSeconds(5));
     }

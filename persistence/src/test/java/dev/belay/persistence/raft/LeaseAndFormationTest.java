@@ -25,7 +25,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** What needs the quorum's word before there is an actor system. */
+/**
+ * Tests the two journal services that work without an actor system: renewing a server's lease (its
+ * permission to run VMs), and deciding which node may create a new Pekko cluster.
+ */
 @Execution(ExecutionMode.CONCURRENT)
 class LeaseAndFormationTest {
     private static final ServerName ALPHA = new ServerName("alpha");
@@ -43,7 +46,10 @@ class LeaseAndFormationTest {
         assertThat(get(journal.append(append))).isEqualTo(new JournalReply.Done());
     }
 
-    /** Counts renewals that were begun after the fence was acknowledged and still granted. */
+    /**
+     * Returns a task that renews the lease in a loop. The task's result is the number of renewals
+     * that started after the fencing and were wrongly granted.
+     */
     private static Callable<Integer> renewRepeatedly(
             RaftJournal journal, Incarnation incarnation, AtomicBoolean fenced, AtomicInteger grantCount) {
         return () -> {

@@ -9,8 +9,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Passes on what comes to one address to the same port of another one. While it holds that back,
- * nobody is told, as with a cable that is cut.
+ * Forwards TCP connections from one address to the same port on another address. While paused, it
+ * silently stalls all traffic, like a disconnected cable.
  */
 final class PausableTcpProxy implements AutoCloseable {
     private final ServerSocket server;
@@ -42,7 +42,7 @@ final class PausableTcpProxy implements AutoCloseable {
                 Thread.ofVirtual().start(() -> connect(client));
             }
         } catch (IOException _) {
-            // It is closed.
+            // The proxy was closed.
         }
     }
 
@@ -68,7 +68,7 @@ final class PausableTcpProxy implements AutoCloseable {
                 to.getOutputStream().write(bytes, 0, n);
             }
         } catch (IOException _) {
-            // One of the two is gone, and so is the other.
+            // One socket has failed, so both are closed below.
         }
         close(from);
         close(to);
@@ -79,7 +79,7 @@ final class PausableTcpProxy implements AutoCloseable {
         try {
             socket.close();
         } catch (IOException _) {
-            // It is as good as closed.
+            // The socket is unusable either way.
         }
     }
 

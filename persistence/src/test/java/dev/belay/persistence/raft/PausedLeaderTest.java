@@ -19,28 +19,30 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * safety.md 8: a leader that was paused, and replaced meanwhile, still takes itself for the leader
- * when it goes on. It must not renew the lease of a server that was fenced while it slept, not even
- * its own.
+ * Tests a Raft leader that is replaced while its process is paused. When it resumes, it still acts
+ * as leader. It must not renew the lease of a server that was fenced during the pause (safety.md
+ * 8).
  */
 class PausedLeaderTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final Incarnation INCARNATION = new Incarnation(1);
 
-    /** With a JVM of its own. */
+    /** Allows for starting a separate JVM. */
     private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(150);
 
-    /** Where {@code localhost} is for c; all others have it at 127.0.0.1. */
+    /**
+     * Voter "c" resolves {@code localhost} to this address, and the other voters resolve it to
+     * 127.0.0.1. All traffic between "c" and the others therefore passes through the proxies.
+     */
     private static final String LOCALHOST_OF_C = "127.0.0.2";
 
-    /** A leader that hears nobody gives up after twice that; this one is to believe in itself. */
+    /** Keeps "c" from stepping down. An isolated leader steps down after twice this timeout. */
     private static final Duration LONG_ELECTION_TIMEOUT = Duration.ofSeconds(30);
 
     @TempDir Path directory;
 
     private volatile boolean isUp;
 
-    /** When it asked. */
     private final List<Long> requestTimes = new CopyOnWriteArrayList<>();
 
     private record Renewal(long requestNanos, Verdict verdict) {}
@@ -66,7 +68,10 @@ class PausedLeaderTest {
         }
     }
 
-    /** Its settings name nobody else: it founded the journal, and the others joined later. */
+    /**
+     * Voter "c" created the journal alone, so its settings do not list the voters that joined
+     * later.
+     */
     @Test
     void resumedLeaderDeniesLeaseWhenItsSettingsListOnlyItself() throws Exception {
         var ports = TestVoters.freePorts(3);
@@ -131,7 +136,10 @@ class PausedLeaderTest {
         return "JDK_JAVA_OPTIONS=-Djdk.net.hosts.file=" + hosts;
     }
 
-    /** It goes on a while before anybody can tell it what it has missed. */
+    /**
+     * Fences a server while c is paused, then lets c run in isolation for a while before
+     * reconnecting it.
+     */
     private void assertLeaseDeniedAfterFencingDuringPause(TestVoters voters, Process processC, List<PausableTcpProxy> proxies)
             throws Exception {
         voters.forceLeader("c");
@@ -178,6 +186,10 @@ class PausedLeaderTest {
                 .isZero();
     }
 
+    /**
+     * Parses a line from the {@link VoterProcess}: "asks" marks a renewal request, and "hears" its
+     * reply.
+     */
     private void onOutputLine(String line) {
         if (line.equals(VoterProcess.UP)) {
             isUp = true;

@@ -20,7 +20,7 @@ class RaftFileSyncTest {
         return Files.readAttributes(file, BasicFileAttributes.class).fileKey();
     }
 
-    /** To sync what a failed flush left is not enough: the kernel calls it clean. */
+    /** Syncing is not enough after a failed flush, because the kernel marks the pages as clean. */
     @Test
     void rewritesOnlyOpenSegment() throws IOException {
         var openSegment = writeFile("log_inprogress_7", "entries");

@@ -14,7 +14,7 @@ import org.apache.ratis.util.ConcurrentUtils;
 import org.junit.jupiter.api.Test;
 
 class RatisConfigTest {
-    /** With pools made as Ratis makes them. */
+    /** Creates the pools in the same way as Ratis. */
     @Test
     void threadPoolsServeConcurrentRequests() throws Exception {
         var properties =
@@ -31,7 +31,7 @@ class RatisConfigTest {
                 GrpcConfigKeys.Server.asyncRequestThreadPoolSize(properties));
     }
 
-    /** Each waits for all others: none could end if one had to wait for a thread. */
+    /** The tasks meet at a barrier, so they finish only if each has its own thread. */
     private static void assertRunsConcurrently(int taskCount, boolean cached, int size) throws Exception {
         var barrier = new CyclicBarrier(taskCount);
         try (var pool = ConcurrentUtils.newThreadPoolWithMax(cached, size, "test")) {

@@ -31,8 +31,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A voter's log of each release: what it leads to is what that release told of it. {@code
- * FirstReleaseDataTest} looks at all that a cluster stored, but needs QEMU.
+ * Checks that this build can replay the Raft logs written by earlier releases. The resulting events
+ * must match each release's {@code events.json}. {@code FirstReleaseDataTest} covers all of a
+ * cluster's stored data, but needs QEMU.
  */
 class ReleasedLogTest {
     private static final Path RELEASES_DIR = Path.of("../src/test/releases").toAbsolutePath();

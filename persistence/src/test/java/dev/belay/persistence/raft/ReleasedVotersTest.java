@@ -23,18 +23,19 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Voters of the release before this one, whose own classes are at work here, work with those of
- * this build until the cluster has the next version.
+ * Checks that this build and the previous release can be voters in the same cluster during a
+ * rolling upgrade. The test loads the previous release's classes from its jars.
  */
 @Tag("update")
 class ReleasedVotersTest {
-    // Names in strings are those in the last release's jars. They do not follow renames.
+    // The class and method names in strings refer to the previous release, so do not update them
+    // when renaming.
     private static final String RAFT_PACKAGE = "dev.belay.persistence.raft.";
     private static final int SAMPLE_COUNT = 2000;
     private static final List<String> VOTERS = List.of("alpha", "bravo", "web");
     private static final ReleaseClassLoader RELEASED_BUILD = ReleaseClassLoader.forLastRelease();
 
-    /** What is said only from the next version on, or, as for Raise, to get there. */
+    /** Excludes messages that are sent only during or after the version upgrade. */
     private static final Predicate<Object> SUPPORTED_BY_RELEASE =
             value ->
                     !(value instanceof Command.UpgradeVersion)
@@ -55,7 +56,6 @@ class ReleasedVotersTest {
         return method;
     }
 
-    /** Reads the bytes and writes them again. */
     private static byte[] roundTripThroughRelease(String codec, byte[] bytes)
             throws ReflectiveOperationException {
         var decode = releasedMethod(codec, "decode", byte[].class);
@@ -116,7 +116,7 @@ class ReleasedVotersTest {
         return commands;
     }
 
-    /** One that differed would fall apart from the others, and nobody would notice. */
+    /** Any difference would make the voters diverge silently. */
     @Test
     void bothBuildsReachSameState() throws Exception {
         var commands = releasedCommands();
@@ -171,7 +171,7 @@ class ReleasedVotersTest {
         return file;
     }
 
-    /** Reads a snapshot, which fails where a table is not known. */
+    /** Fails if the snapshot contains a table that the previous release does not support. */
     private void assertReleaseCanRestore(Path snapshot) throws Exception {
         var store = directory.resolve("restored.mv");
         releasedMethod("SnapshotFile", "restore", Path.class, Path.class)

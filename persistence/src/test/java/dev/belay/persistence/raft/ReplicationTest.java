@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Three voters on their disks: what is acknowledged stays, whoever is lost. */
+/** Checks that acknowledged writes survive failures and restarts in a group of three voters. */
 @Execution(ExecutionMode.CONCURRENT)
 class ReplicationTest {
     @TempDir Path directory;
@@ -36,7 +36,6 @@ class ReplicationTest {
         }
     }
 
-    /** Whoever says so to an operator must not go by what it knew before. */
     @Test
     void lastRemainingVoterReportsNoLeader() {
         try (var voters = TestVoters.start(directory, 3)) {

@@ -17,13 +17,17 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * A voter whose folder is replaced by an older copy of itself, as a snapshot of its machine does.
+ * Tests a voter whose directory is replaced by an older copy, as when a machine snapshot is
+ * restored.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class RolledBackVoterTest {
     @TempDir Path directory;
 
-    /** The voter c lacks an entry that a and b acknowledged, and b forgets it. */
+    /**
+     * Only "a" and "b" store the second event, and the rollback removes it from "b". If "b" and "c"
+     * then elected a leader, the event would be lost.
+     */
     @Test
     void rolledBackVoterCannotElectLeaderThatLacksCommittedEntry() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
@@ -53,7 +57,7 @@ class RolledBackVoterTest {
             voters.start("a");
             assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1", "e2");
 
-            // The others let it begin anew, and then it carries a majority again.
+            // Voter b is readmitted, resyncs, and can then form a majority again.
             await().atMost(TestVoters.TIMEOUT).until(() -> !voters.fatalErrors.isEmpty());
             assertThat(voters.fatalErrors).singleElement().asString().contains("rolled back", "resync");
             voters.stop("b");
@@ -100,7 +104,10 @@ class RolledBackVoterTest {
         DirectoryTrees.copy(directory.resolve("copy"), voters.directory(name));
     }
 
-    /** A voter that started tells all others its new age at once, and not with the next step. */
+    /**
+     * Waits until the observer has recorded at least the given age for the voter. The age is a
+     * counter used to detect rollbacks. A voter increments and reports it right after starting.
+     */
     private static void awaitAge(TestVoters voters, String observer, String voter, long age) {
         var agesFile = voters.directory(observer).resolve("voters-ages");
         await().atMost(TestVoters.TIMEOUT)

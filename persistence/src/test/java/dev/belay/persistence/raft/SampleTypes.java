@@ -8,7 +8,7 @@ import dev.belay.persistence.kryo.KryoTypes;
 import java.util.List;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/** Events for tests of the plugin. */
+/** Sample events for testing {@link RaftJournalPlugin}. */
 public final class SampleTypes implements KryoTypes {
     public sealed interface Sample {}
 
@@ -24,7 +24,7 @@ public final class SampleTypes implements KryoTypes {
         }
     }
 
-    /** Not registered. */
+    /** Deliberately not registered with Kryo, so serializing it fails. */
     public record UnregisteredEvent(String text) implements Sample {}
 
     @Override

@@ -32,8 +32,8 @@ import org.junit.jupiter.api.io.TempDir;
 import scala.Option;
 
 /**
- * What Pekko's own compatibility suite (SnapshotStoreSpec) asks of a snapshot store, case by case,
- * on three voters.
+ * Runs the cases of Pekko's snapshot store compatibility suite (SnapshotStoreSpec) against three
+ * voters.
  */
 class SnapshotContractTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);

@@ -20,12 +20,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The disk of the journal's leader neither works nor fails: whoever writes to it waits, as with a
- * dying disk or a controller that hangs. Needs root, for a file system that can be frozen.
+ * Tests a Raft leader whose disk writes hang instead of failing, as they can on a dying disk or
+ * controller. Needs root to freeze a file system.
  */
 @Tag("journal")
 class StalledLeaderDiskTest {
-    /** On a busy machine. */
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static final int DISK_BYTES = 64 << 20;
@@ -72,7 +71,8 @@ class StalledLeaderDiskTest {
     }
 
     /**
-     * Only what is applied is on the disk that stands still: the log goes on, until that fills up.
+     * Only the store is on the frozen disk. The Raft log is on a separate file system and keeps
+     * working.
      */
     @Test
     void leaderRenewsLeasesWhileItsStoreIsStalled() throws Exception {
@@ -80,7 +80,7 @@ class StalledLeaderDiskTest {
                 TestVoters.createUnstarted(
                         directory,
                         3,
-                        // The leader stays, on a busy machine, too.
+                        // Prevent a leader change, even on a busy machine.
                         settings ->
                                 settings.withElectionTimeouts(
                                         Duration.ofSeconds(3), Duration.ofSeconds(5)))) {
@@ -114,7 +114,7 @@ class StalledLeaderDiskTest {
         }
     }
 
-    /** Repeated when nobody knows what became of it, until it is known to be stored. */
+    /** Appends the next event, retrying while the outcome is unknown. */
     private static long write(TestVoters voters, String name, long eventCount) {
         var command = event("vm|a", eventCount + 1, "x");
         var successReplies = List.of(new JournalReply.Done(), new JournalReply.Conflict(eventCount + 1));
@@ -146,7 +146,7 @@ class StalledLeaderDiskTest {
     @AfterEach
     void cleanUp() throws Exception {
         for (var disk : disks) {
-            // Later, if need be: a closed voter may still hold a file of it.
+            // Unmount lazily, because a closed voter may still have a file open.
             run("umount", "--lazy", disk.toString());
         }
     }

@@ -28,7 +28,7 @@ class StoreDirectoryTest {
         }
     }
 
-    /** One that the disk has changed since, in the midst of an event. */
+    /** Flips a bit in the middle of an event. */
     @Test
     void rejectsCorruptSnapshot() throws IOException {
         var snapshot = writeSnapshot();
@@ -40,7 +40,7 @@ class StoreDirectoryTest {
     }
 
     private JournalStore openStore(Path snapshot) throws IOException {
-        // As Ratis has it after a start: the sum that lies beside the file.
+        // Read the checksum from the MD5 file, as Ratis does after a restart.
         var digest = MD5FileUtil.readStoredMd5ForFile(snapshot.toFile());
         var info = new SingleFileSnapshotInfo(new FileInfo(snapshot, digest), LAST_APPLIED);
         return new StoreDirectory(directory.resolve("store")).open(Optional.of(info));

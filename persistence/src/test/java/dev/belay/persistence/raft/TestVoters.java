@@ -21,7 +21,7 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 
-/** Voters a, b, c … of one journal in this JVM, on free loopback ports. */
+/** Runs the voters a, b, c … of one journal in this JVM, on free loopback ports. */
 final class TestVoters implements AutoCloseable {
     static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
@@ -32,10 +32,9 @@ final class TestVoters implements AutoCloseable {
     private final Map<String, RaftJournal> journals = new ConcurrentSkipListMap<>();
     final List<String> fatalErrors = new CopyOnWriteArrayList<>();
 
-    /** What the nodes said that were not started because their folders were empty. */
+    /** The messages of nodes that refused to start because their data was lost. */
     final List<String> dataLossErrors = new CopyOnWriteArrayList<>();
 
-    /** Nodes that were told that their folder is an older copy of itself. */
     final List<String> rolledBackNodes = new CopyOnWriteArrayList<>();
 
     private TestVoters(Path directory, Map<String, String> voters, UnaryOperator<JournalSettings> customizer) {
@@ -63,20 +62,19 @@ final class TestVoters implements AutoCloseable {
         return testVoters;
     }
 
-    /** None of them runs yet. */
     static TestVoters createUnstarted(Path directory, int count, UnaryOperator<JournalSettings> customizer) {
         return new TestVoters(directory, loopbackAddresses(count), customizer);
     }
 
-    /** Voters at these addresses, of which none runs yet. */
+    /** Creates voters with the given addresses, without starting them. */
     static TestVoters withAddresses(
             Path directory, Map<String, String> voters, UnaryOperator<JournalSettings> customizer) {
         return new TestVoters(directory, voters, customizer);
     }
 
     /**
-     * Each is handed out once: a voter that is off for a while keeps its own. The kernel gives
-     * whoever connects, or wants any port, only higher ones.
+     * Returns free ports below the kernel's ephemeral range. No port is returned twice, so a
+     * stopped voter can restart on its port.
      */
     static List<Integer> freePorts(int count) {
         var ports = new ArrayList<Integer>();
@@ -98,7 +96,7 @@ final class TestVoters implements AutoCloseable {
     }
 
     JournalSettings settings(String name) {
-        // A busy build machine may need longer for an election than a request should wait.
+        // On a busy build machine, an election may take longer than the default request timeout.
         return customizer.apply(
                 JournalSettings.of(name, voters, directory(name))
                         .withRequestTimeouts(Duration.ofSeconds(1), Duration.ofSeconds(60)));
@@ -133,7 +131,7 @@ final class TestVoters implements AutoCloseable {
     void stopAll() {
         var journalsToClose = List.copyOf(journals.values());
         journals.clear();
-        // Side by side: each waits for its connections to end.
+        // Close in parallel, because each journal waits for its connections to close.
         try (var executor = java.util.concurrent.Executors.newVirtualThreadPerTaskExecutor()) {
             journalsToClose.forEach(journal -> executor.execute(journal::close));
         }
@@ -168,8 +166,9 @@ final class TestVoters implements AutoCloseable {
     }
 
     /**
-     * Hands over until this one leads. An election may go otherwise: on a busy machine, or when
-     * Ratis stores the newest commit in its log just then, which the next leader lacks.
+     * Retries a leadership transfer until the given voter is the leader. A transfer can fail on a
+     * busy machine, or if the leader has just appended an internal entry that has not reached the
+     * target.
      */
     void forceLeader(String name) {
         await().atMost(TIMEOUT)
@@ -203,7 +202,6 @@ final class TestVoters implements AutoCloseable {
         }
     }
 
-    /** An append of one event, listed, without guards. */
     static Command.Append event(String id, long sequenceNr, String text) {
         return event(id, sequenceNr, text.getBytes(java.nio.charset.StandardCharsets.UTF_8));
     }

@@ -14,7 +14,7 @@ import org.apache.ratis.protocol.exceptions.ChecksumException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A voter whose log has a hole: the power went, and not all of the last write is on the disk. */
+/** Tests a voter whose last log write was only partly stored because of a power failure. */
 class TornLogTest {
     @TempDir Path directory;
 

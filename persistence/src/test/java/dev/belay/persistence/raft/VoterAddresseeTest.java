@@ -12,7 +12,10 @@ import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.junit.jupiter.api.Test;
 
-/** A node that votes as c.3, and is to get the vote c.5, is asked for both at the same address. */
+/**
+ * Tests that a voter rejects requests meant for another voter ID. This matters while a node's ID
+ * changes, here from "c.3" to "c.5", because both IDs have the same address.
+ */
 class VoterAddresseeTest {
     private static final RaftPeerId LOCAL_ID = RaftPeerId.valueOf("c.3");
 

@@ -16,25 +16,25 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Searches for an order of events in which a change of voters loses an acknowledged write, or lets
- * a read miss one: a server that was fenced would get a lease then. Voters crash, sleep, and go on
- * believing that they lead, between any two steps.
+ * Runs random simulations to check that changing the Raft voters never loses an acknowledged write
+ * or allows a stale read. Between any two steps, voters may crash, pause, or keep acting as leader
+ * after being replaced.
  *
- * <p>The voters here are a model of Raft with its joint majorities. {@link VoterConfiguration} and {@link
- * VoterChangePlanner} are the real ones.
+ * <p>The simulated voters implement Raft with joint consensus, using the real {@link
+ * VoterConfiguration} and {@link VoterChangePlanner}.
  */
 class VoterChangeSimulationTest {
     private static final int VOTER_COUNT = 5;
     private static final int RUN_COUNT = 6000;
     private static final int STEPS_PER_RUN = 600;
 
-    /** An entry of the log: a write, or who votes from there on. */
+    /** A log entry: either a write or a new voter configuration. */
     private record Entry(long term, int writeId, Optional<VoterConfiguration> configuration) {}
 
     private static final class Voter {
         long term;
         long votedTerm;
-        long leaderTerm; // The term that this voter leads in, by its own belief.
+        long leaderTerm; // The term in which this voter acts as leader, or 0.
         int committedLength = 0;
         List<Entry> log = new ArrayList<>();
 
@@ -47,7 +47,6 @@ class VoterChangeSimulationTest {
             return VoterConfiguration.of(Map.of());
         }
 
-        /** Whether a majority has stored the newest change of voters that this one knows. */
         boolean isConfigurationCommitted() {
             return IntStream.range(committedLength, log.size())
                     .allMatch(i -> log.get(i).configuration().isEmpty());
@@ -66,10 +65,9 @@ class VoterChangeSimulationTest {
         }
     }
 
-    /** What a leader answered to a read. */
     private record LeaderResponse(long term, Set<Integer> visibleWrites, VoterConfiguration configuration) {}
 
-    /** A read that is under way, as in {@link QuorumRead}. */
+    /** A read in progress, as in {@link QuorumRead}. */
     private static final class Read {
         final Set<Integer> expectedWrites;
         final Map<Integer, Long> terms = new HashMap<>();
@@ -98,7 +96,7 @@ class VoterChangeSimulationTest {
         assertThat(committedVoterSets).as("committed voter sets").hasSizeGreaterThan(20);
     }
 
-    /** What the search is worth: it finds the mistake that this is all about. */
+    /** Validates the simulation by checking that it finds a known bug. */
     @Test
     void readIsStaleWhenQuorumUsesStaticVoters() {
         var staticVoters = VoterConfiguration.of(addresses(Set.of(0)));
@@ -110,7 +108,7 @@ class VoterChangeSimulationTest {
                 .hasValueSatisfying(violation -> assertThat(violation).contains("misses"));
     }
 
-    /** What went wrong; empty: nothing. */
+    /** Runs one random sequence of events, and returns the first violation. */
     private Optional<String> simulate(int seed, Function<Voter, VoterConfiguration> readQuorum) {
         var random = new Random(seed);
         for (int i = 0; i < VOTER_COUNT; i++) {
@@ -130,7 +128,7 @@ class VoterChangeSimulationTest {
             if (roll < 4) {
                 violation = runElection(random.nextInt(VOTER_COUNT), random);
             } else if (roll < 6) {
-                voter.leaderTerm = 0; // It crashed, and is back with its disk.
+                voter.leaderTerm = 0; // Crash and restart with the disk intact.
             } else if (roll < 9) {
                 desiredVoters = randomVoterSet(random);
             } else if (roll < 20) {
@@ -151,7 +149,9 @@ class VoterChangeSimulationTest {
         return Optional.empty();
     }
 
-    /** Mostly one that leads, or believes so: the others have little to do. */
+    /**
+     * Picks a random voter, preferring leaders because most actions have no effect on followers.
+     */
     private int pickVoter(Random random) {
         var leaders = IntStream.range(0, VOTER_COUNT).filter(i -> voters[i].leaderTerm > 0).boxed().toList();
         return leaders.isEmpty() || random.nextInt(8) == 0
@@ -190,7 +190,7 @@ class VoterChangeSimulationTest {
         if (!voter.writes().containsAll(acknowledgedWrites)) {
             return Optional.of("leader %d is missing an acknowledged write".formatted(voterIndex));
         }
-        // As Ratis: the first entry of a leader names the voters again.
+        // As in Ratis, a leader's first entry repeats the configuration.
         append(voter, Optional.of(voter.configuration()));
         return Optional.empty();
     }
@@ -226,8 +226,8 @@ class VoterChangeSimulationTest {
     }
 
     /**
-     * Ratis takes the step only when each new voter has what makes the present ones the voters. A
-     * crash leaves them with that alone.
+     * Models the catch-up phase. Ratis starts a change only after each new voter has received the
+     * current configuration entry. The leader may crash before sending any further entries.
      */
     private static boolean tryCatchUp(Voter leader, Voter newVoter, Random random) {
         if (newVoter.term > leader.leaderTerm || random.nextInt(5) == 0) {
@@ -240,8 +240,8 @@ class VoterChangeSimulationTest {
     }
 
     /**
-     * Whether a voter can be elected when all hear each other, by Ratis' own rule that a voter
-     * elects only whom it knows to vote.
+     * Returns whether the voter can win an election with all voters connected. In Ratis, a voter
+     * votes only for members of its own configuration.
      */
     private boolean isElectable(int voterIndex) {
         return voters[voterIndex].configuration().isMajority(id -> wouldVoteFor(voters[index(id)], voterIndex));
@@ -253,7 +253,7 @@ class VoterChangeSimulationTest {
                         && voters[voterIndex].isAsUpToDateAs(voter));
     }
 
-    /** The leader brings a voter up to date, if that voter knows of no newer one. */
+    /** Copies the leader's log to a voter, unless that voter is in a newer term. */
     private void replicate(Voter leader, int to) {
         var follower = voters[to];
         if (leader.leaderTerm > 0 && follower != leader && follower.term <= leader.leaderTerm) {
@@ -269,7 +269,7 @@ class VoterChangeSimulationTest {
     private void commit(Voter leader) {
         for (int length = leader.log.size(); length > leader.committedLength; length--) {
             int requiredLength = length;
-            // Only an entry of the leader's own term tells that those before it are stored, too.
+            // Only an entry from the leader's own term commits the entries before it.
             if (leader.log.get(length - 1).term() == leader.leaderTerm
                     && leader.configuration()
                             .isMajority(id -> hasReplicated(voters[index(id)], leader, requiredLength))) {
@@ -292,7 +292,10 @@ class VoterChangeSimulationTest {
                         && voter.log.get(length - 1).equals(leader.log.get(length - 1)));
     }
 
-    /** Both halves have stored the change: from now on the new ones are enough. */
+    /**
+     * Replaces a committed joint configuration with the final configuration. Once that is
+     * committed, a leader that is no longer a voter steps down.
+     */
     private void onConfigurationCommitted(Voter leader) {
         var configuration = leader.configuration();
         committedVoterSets.add(configuration.allVoterIds());
@@ -303,7 +306,7 @@ class VoterChangeSimulationTest {
         }
     }
 
-    /** The read hears one voter, which may sleep or crash right after that. */
+    /** Delivers one voter's response to the read. The voter may pause or crash right afterward. */
     private Optional<String> deliverReadResponse(int voterIndex, Function<Voter, VoterConfiguration> readQuorum) {
         var voter = voters[voterIndex];
         read.terms.put(voterIndex, voter.term);

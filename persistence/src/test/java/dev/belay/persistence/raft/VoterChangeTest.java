@@ -24,7 +24,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Voters of a journal that one of them founds alone come and go while others write. */
+/**
+ * Tests adding and removing Raft voters while the journal is in use. Each journal starts with the
+ * single voter "a". A later voter's ID, such as "b.2", consists of its node name and a unique
+ * number.
+ */
 @Tag("journal")
 class VoterChangeTest {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(200);
@@ -39,7 +43,8 @@ class VoterChangeTest {
             voters.start("a");
             write(voters.journal("a"), 1);
             voters.start("b.2");
-            // Of two neither may fail: so nobody comes in alone.
+            // A group of two tolerates no failure, so "b.2" is not added until "c.3" is running
+            // too.
             requestVoterChange(voters, "a", "b.2", "c.3");
             assertThat(voterIds(voters, "a")).containsExactly("a");
             assertThat(voters.journal("a").isOnlyVoter("a")).isTrue();
@@ -113,7 +118,6 @@ class VoterChangeTest {
         }
     }
 
-    /** After a power cut in the moment of the change each has to know that it votes. */
     @Test
     void recoversWhenAllVotersRestartDuringChange() {
         try (var voters = createVoters("a", "b.2", "c.3")) {
@@ -144,7 +148,10 @@ class VoterChangeTest {
         }
     }
 
-    /** Ratis may wait for it without end; then the leader's process starts anew. */
+    /**
+     * Ratis may wait for the dead voter forever. The leader then reports a fatal error, and the
+     * test restarts it.
+     */
     @ParameterizedTest
     @ValueSource(ints = {0, 30, 100, 300})
     void laterChangeSucceedsWhenNewVoterDiesWhileBeingAdded(int delayMillis) {
@@ -195,7 +202,7 @@ class VoterChangeTest {
         }
     }
 
-    /** Its id is the journal's for ever: another disk under it would be taken for the lost one. */
+    /** Under its old ID, the voter would be assumed to still have the entries that it has lost. */
     @Test
     void wipedVoterCannotRejoinUnderOldId() throws IOException {
         try (var voters = createVoters("a", "b.2", "c.3")) {
@@ -226,7 +233,10 @@ class VoterChangeTest {
                                 settings.node().equals("a") ? BootstrapMode.CREATE : BootstrapMode.JOIN));
     }
 
-    /** What each node does again and again: only the one that leads takes a step. */
+    /**
+     * Requests the change on every node, as production code does periodically. Only the leader acts
+     * on it.
+     */
     private void requestVoterChange(TestVoters voters, String... ids) {
         var desiredVoters = new TreeMap<>(addresses);
         desiredVoters.keySet().retainAll(Set.of(ids));

@@ -10,7 +10,10 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
-/** Which voters are a majority, and how one set of them becomes another. */
+/**
+ * Tests the majority rules of {@link VoterConfiguration} and the steps chosen by {@link
+ * VoterChangePlanner}.
+ */
 class VoterConfigurationTest {
     private static final List<String> IDS = List.of("a", "b", "c.2", "d.3", "e.4", "f.5");
 
@@ -34,7 +37,9 @@ class VoterConfigurationTest {
         assertThat(response.reply()).containsExactly(1, 2);
     }
 
-    /** It would be asked again in the form that it knows. */
+    /**
+     * An older release passes the wrapped query directly to {@link QueryCodec}, as this test does.
+     */
     @Test
     void olderReleaseRejectsWrappedQueryAndReportsNoVoters() {
         var request = ReadWithVotersCodec.encodeRequest(QueryCodec.encode(new Query.Status()));
@@ -45,7 +50,10 @@ class VoterConfigurationTest {
                 .isEmpty();
     }
 
-    /** From each set of voters to each other one, with every set of them dead that may be. */
+    /**
+     * Tries every combination of initial and desired voters. Any minority of the initial voters may
+     * be dead, provided that they are being removed.
+     */
     @Test
     void plannerReachesDesiredVotersInSafeSteps() {
         int caseCount = 0;

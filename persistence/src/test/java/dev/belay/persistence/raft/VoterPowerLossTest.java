@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A voter's machine loses its power, so that no FIN and no RST tells the others, and comes back
- * with the same address. Needs root, for a network namespace that is the machine.
+ * Tests a voter whose machine loses power without closing its TCP connections, and then reboots
+ * with the same address. Needs root, because a network namespace simulates the machine.
  */
 @Tag("journal")
 class VoterPowerLossTest {
@@ -36,16 +36,15 @@ class VoterPowerLossTest {
     private static final String VOTER_IP = "10.94.7.2";
     private static final int POWER_CUTS = 2;
 
-    /** With a JVM's start on a busy machine. */
+    /** Allows for starting a JVM on a busy machine. */
     private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(150);
 
-    /** Long enough for the others to try to reach it anew, in vain. */
+    /** Long enough for the other voters to attempt a reconnect. */
     private static final Duration OUTAGE_DURATION = Duration.ofSeconds(7);
 
     /**
-     * What the kernel waits at least until it repeats a packet that nobody confirmed. By default it
-     * waits as long as a machine was away, which takes that long to see. What comes back within
-     * {@link #CATCH_UP_TIMEOUT} does not owe it to that.
+     * Simulates the TCP backoff that a long outage would cause, so that recovery within {@link
+     * #CATCH_UP_TIMEOUT} cannot be due to a retransmission.
      */
     private static final Duration MIN_RETRANSMIT_DELAY = Duration.ofSeconds(60);
 
@@ -56,6 +55,7 @@ class VoterPowerLossTest {
     private static FileChannel lockFile;
 
     private volatile boolean isUp;
+    /** The latest "copy OFFSET LEADER" line printed by the {@link VoterProcess}. */
     private volatile String lastStatusLine = "";
     private Optional<Process> voterProcess = Optional.empty();
 
@@ -127,8 +127,9 @@ class VoterPowerLossTest {
     }
 
     /**
-     * What is sent to a machine without power vanishes. Nobody says that it is not there, as this
-     * kernel would if it had to look for its hardware address, or had no cable to anybody.
+     * Creates a network that silently drops packets to the powered-off machine. A static neighbor
+     * entry and an extra port with a carrier keep the kernel from reporting the host as
+     * unreachable.
      */
     private static void createBridge() throws Exception {
         run("ip link add " + BRIDGE + " type bridge");
@@ -154,8 +155,8 @@ class VoterPowerLossTest {
     }
 
     /**
-     * The cable first: nothing that its kernel sends for the dead process may arrive. And by name:
-     * that process' sockets can keep a namespace without a name alive for a while.
+     * Deletes the link first, so that the kernel's FIN or RST for the killed process never arrives.
+     * The link is deleted explicitly, because lingering sockets can keep a deleted namespace alive.
      */
     private void powerOff() throws Exception {
         run("ip link del " + VETH);
@@ -165,7 +166,7 @@ class VoterPowerLossTest {
         run("ip netns del " + NAMESPACE);
     }
 
-    /** Several builds on one machine would take each other's network away. */
+    /** Keeps concurrent builds on one machine from deleting each other's network. */
     @BeforeAll
     static void acquireLock() throws IOException {
         lockFile =
@@ -181,7 +182,7 @@ class VoterPowerLossTest {
         lockFile.close();
     }
 
-    /** Before it, too: an earlier run may have been killed. */
+    /** Also runs before the test, because an earlier run may have been killed. */
     @BeforeEach
     @AfterEach
     void cleanUp() throws Exception {

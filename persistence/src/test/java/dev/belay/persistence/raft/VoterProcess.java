@@ -19,14 +19,20 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /**
- * A voter in a process of its own, which can be stopped and continued. It prints {@code copy
- * <newest offset in its copy> <the leader>} as often as that changes, with {@code obstacle <text>}
- * when there is one, and {@code fatal <text>} before it ends. Of a server whose name it reads it
- * renews the lease of the first incarnation from then on, and prints {@code asks
- * <System.nanoTime()>}, and {@code hears <that time> <verdict>}.
+ * Runs a voter in a separate process, which a test can pause and resume. When a server name is
+ * written to its standard input, the process starts renewing that server's lease repeatedly. It
+ * prints these lines:
+ *
+ * <pre>
+ *  copy OFFSET LEADER    the newest local event offset and the leader, whenever either changes
+ *  obstacle TEXT         the voter has a problem
+ *  fatal TEXT            the process is about to exit
+ *  asks NANOS            a lease renewal was requested at this System.nanoTime()
+ *  hears NANOS VERDICT   the reply to that request has arrived
+ * </pre>
  */
 final class VoterProcess {
-    /** Said as soon as it stands for election. */
+    /** Printed once the journal has started. */
     static final String UP = "up";
 
     private static final String CHANGE_PREFIX = "change ";
@@ -34,10 +40,9 @@ final class VoterProcess {
     private VoterProcess() {}
 
     /**
-     * Starts one in a JVM of its own.
-     *
-     * @param onLine gets each line that it prints
-     * @param commandPrefix words before the command, like those that choose a network namespace
+     * Starts a voter in a new JVM.
+     * @param onLine receives each line of output
+     * @param commandPrefix a wrapper command, for example to enter a network namespace
      */
     static Process start(JournalSettings settings, Consumer<String> onLine, String... commandPrefix)
             throws IOException {
@@ -70,13 +75,14 @@ final class VoterProcess {
                 onLine.accept(line);
             }
         } catch (IOException _) {
-            // It was killed.
+            // The process was killed.
         }
     }
 
     /**
-     * @param arguments name, folder, election time-outs, how it begins, and {@code name=host:port}
-     *     of each voter
+     * Runs the voter.
+     * @param arguments the name, directory, minimum and maximum election timeout, bootstrap mode,
+     * and {@code name=host:port} of each voter
      */
     public static void main(String[] arguments) throws Exception {
         var voters = parseAddresses(Arrays.copyOfRange(arguments, 5, arguments.length));
@@ -95,7 +101,7 @@ final class VoterProcess {
         var timer = Executors.newSingleThreadScheduledExecutor();
         var lastStatus = new AtomicReference<>("");
         var _ = timer.scheduleAtFixedRate(() -> printStatusIfChanged(journal, lastStatus), 0, 20, TimeUnit.MILLISECONDS);
-        // Ends with whoever started it, also when that was killed.
+        // Standard input closes when the parent exits or is killed, which ends this process.
         new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))
                 .lines()
                 .forEach(line -> {
@@ -118,7 +124,7 @@ final class VoterProcess {
                 .collect(Collectors.toMap(parts -> parts[0], parts -> parts[1]));
     }
 
-    /** The line that has a voter, if it leads, take a step to these voters. */
+    /** Returns the input line that makes a leader take one step toward the given voters. */
     static String changeVotersLine(Map<String, String> voters) {
         return voters.entrySet().stream()
                 .map(voter -> voter.getKey() + "=" + voter.getValue())

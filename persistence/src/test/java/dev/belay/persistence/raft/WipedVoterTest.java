@@ -18,7 +18,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A node that starts with an empty data folder under an old name. */
+/**
+ * Tests a Raft voter that restarts under its old name with an empty data directory. If it has taken
+ * part before ({@code TAKEN}), it must not vote until an operator readmits it.
+ */
 @Tag("journal")
 class WipedVoterTest {
     @TempDir Path directory;
@@ -44,7 +47,10 @@ class WipedVoterTest {
         }
     }
 
-    /** What the guard is there for: c lacks an entry that a and b acknowledged. */
+    /**
+     * Only "a" and "b" store the event. Without {@link EmptyVoterCheck}, "b" could vote for "c"
+     * after being wiped, and the event would be lost.
+     */
     @Test
     void wipedVoterCannotElectLeaderThatLacksCommittedEntry() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
@@ -65,7 +71,10 @@ class WipedVoterTest {
         }
     }
 
-    /** As above, after a power cut: the others' copies are made anew out of their logs. */
+    /**
+     * Simulates a power cut, after which the other voters must rebuild their stores from their
+     * logs.
+     */
     @Test
     void detectsWipedVoterWhilePeersRebuildTheirStores() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
@@ -125,7 +134,7 @@ class WipedVoterTest {
             write(restartedVoter, 32);
             assertThat(readEventTexts(restartedVoter, "vm|a")).hasSize(32).endsWith("e31", "e32");
 
-            // And it is guarded as before.
+            // A second wipe is detected too.
             voters.start("a");
             wipe(voters, "b");
             voters.start("b");
@@ -136,7 +145,7 @@ class WipedVoterTest {
 
     @Test
     void readmittedVoterCannotVoteWhenRestartedBeforeResync() throws IOException {
-        // A write that nobody can store is waited for.
+        // Use a short timeout, because the test waits for a write without quorum to fail.
         try (var voters =
                 TestVoters.start(
                         directory,
@@ -151,7 +160,7 @@ class WipedVoterTest {
             wipe(voters, "b");
             get(voters.journal("a").readmit("b"));
             voters.stop("a");
-            // c knows that it may, but is no majority of those that count, and b makes none.
+            // Voter b is readmitted but not a member yet, so b and c do not form a majority.
             voters.start("b");
             assertThatThrownBy(() -> write(voters.journal("c"), 2))
                     .isInstanceOf(JournalException.OutcomeUnknown.class);
@@ -182,8 +191,8 @@ class WipedVoterTest {
     }
 
     /**
-     * The journal says they are lost, the disk says they are not: then they come back as before.
-     * The first time it stands for election before it asked to be counted, as on a busy machine.
+     * On its first restart, the voter starts an election before asking to be added back, as can
+     * happen on a busy machine.
      */
     @Test
     void readmittedVoterWithIntactDataRejoins() throws IOException {
@@ -202,7 +211,7 @@ class WipedVoterTest {
             assertThat(voters.directory("b").resolve("was-not-counted")).exists();
             var restartedVoter = voters.start("b");
 
-            // At once: c may not go before b is counted without it.
+            // Poll quickly to stop c as early as possible, which is once b is a full member.
             await().pollInterval(Duration.ofMillis(1))
                     .atMost(TestVoters.TIMEOUT)
                     .until(() -> voters.journal("a").voterIds().contains("b"));

@@ -14,31 +14,28 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Drills that Belay begins by itself, and how the last ones went. Each server has its turn once a
- * month, and on one day there is one drill at most.
- *
- * @param schedule when they are; empty: nobody wants any
- * @param scheduledAt when somebody wished so: whoever does that just after the time of day does not mean
- *     today
- * @param lastDrills the last drill of each server, also if a person began it
+ * The schedule and latest results of automatic failover drills. A drill temporarily isolates one
+ * server. Every server is tested once a month, with at most one drill per day.
+ * @param schedule empty if automatic drills are disabled
+ * @param scheduledAt when the schedule was set. If that day's start time had already passed, the
+ * first drill waits for the next day.
+ * @param lastDrills the latest drill of each server, including manual drills
  */
 public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @WireName("since") Instant scheduledAt, @WireName("last") List<LastDrill> lastDrills) {
     public static final DrillPlan EMPTY = new DrillPlan(Optional.empty(), Instant.EPOCH, List.of());
 
-    /** From the time of day on, for so long a drill may still begin. */
+    /** How long after the scheduled time a drill may still start. */
     private static final Duration START_WINDOW = Duration.ofHours(1);
 
-    /** For so long Belay waits for a better moment, as when a disk is just being copied. */
+    /** How long to wait for a temporary obstacle to clear, such as a running disk sync. */
     private static final Duration MAX_POSTPONEMENT = Duration.ofMinutes(45);
 
     /**
-     * When drills are.
-     *
-     * @param zone where it is that time, like Europe/Berlin
-     * @param allowPowerOff whether fence agents may switch servers off for real
+     * The time at which drills start.
+     * @param zone a time zone ID such as Europe/Berlin
+     * @param allowPowerOff whether fence agents may actually power servers off
      */
     public record TimeOfDay(int hour, int minute, String zone, @WireName("mayBeOff") boolean allowPowerOff) {
-        /** Whether there is such a time in such a place. */
         boolean hasValidTime() {
             try {
                 var _ = LocalTime.of(hour, minute);
@@ -53,7 +50,6 @@ public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @Wire
             return ZoneId.of(zone);
         }
 
-        /** When it was this time last. */
         private ZonedDateTime latestOccurrence(Instant now) {
             var today = now.atZone(zoneId()).toLocalDate();
             var todaysOccurrence = today.atTime(hour, minute).atZone(zoneId());
@@ -63,20 +59,23 @@ public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @Wire
         }
     }
 
-    /** What became of a drill. */
+    /**
+     * The result of a drill, compared with its forecast. The constant names are stored and must not
+     * change.
+     */
     public enum Verdict {
-        /** The drill goes on, or the node that watched it has died. */
+        /** The drill is still running, or the node that monitored it has failed. */
         UNKNOWN,
         AS_FORECAST,
+        /** The drill did not go as forecast. */
         OTHERWISE,
-        /** The server was not cut off, as a VM would have stayed down, say. */
+        /** The server was not isolated, for example because a VM would have stayed down. */
         REFUSED
     }
 
     /**
-     * The last drill of a server.
-     *
-     * @param result a sentence for people; empty: nothing is known yet
+     * The latest drill of a server.
+     * @param result a message for users, or empty if there is no result yet
      */
     public record LastDrill(ServerName server, Instant at, @WireName("course") Verdict verdict, String result) {
         public boolean needsAttention() {
@@ -93,9 +92,8 @@ public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @Wire
     }
 
     /**
-     * Whose turn it is now; empty: nobody's.
-     *
-     * @param servers all that there are
+     * Returns the server whose drill should start now, if any.
+     * @param servers all servers of the cluster
      */
     public Optional<ServerName> dueServer(Instant now, Collection<ServerName> servers) {
         return currentWindowStart(now)
@@ -110,12 +108,17 @@ public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @Wire
                                                 .thenComparing(ServerName::value)));
     }
 
-    /** Whether it may be a server's turn now, which is quickly said. */
+    /**
+     * Returns whether any drill could start now. This is a cheap check that needs no server list.
+     */
     public boolean isWindowOpen(Instant now) {
         return currentWindowStart(now).isPresent();
     }
 
-    /** When the time of day began, if it is not over, and no drill has been since. */
+    /**
+     * Returns when the current window for starting a drill opened. The result is empty if the
+     * window has closed or a drill has already run in it.
+     */
     private Optional<ZonedDateTime> currentWindowStart(Instant now) {
         return schedule.map(time -> time.latestOccurrence(now))
                 .filter(windowStart -> now.isBefore(windowStart.toInstant().plus(START_WINDOW)))
@@ -123,12 +126,12 @@ public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @Wire
                 .filter(windowStart ->
                         lastDrills.stream()
                                 .map(LastDrill::at)
-                                // What is to come was noted by a wrong clock.
+                                // A timestamp in the future comes from a wrong clock.
                                 .filter(at -> !at.isAfter(now))
                                 .noneMatch(at -> !at.isBefore(windowStart.toInstant())));
     }
 
-    /** A drill that was refused is tried again as soon as the others have had their turn. */
+    /** A refused drill stays due, and is retried after the other servers that are due. */
     private boolean isDue(ServerName server, ZonedDateTime windowStart) {
         return lastDrillOf(server)
                 .filter(drill ->
@@ -142,7 +145,7 @@ public record DrillPlan(@WireName("monthly") Optional<TimeOfDay> schedule, @Wire
                 .isEmpty();
     }
 
-    /** Whether a drill that would be refused now may be tried again later on the same day. */
+    /** Returns whether enough of today's window remains to retry a drill that cannot start now. */
     public boolean canPostpone(Instant now) {
         return schedule.filter(time -> now.isBefore(time.latestOccurrence(now).toInstant().plus(MAX_POSTPONEMENT)))
                 .isPresent();

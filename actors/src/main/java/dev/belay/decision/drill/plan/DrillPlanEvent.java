@@ -8,19 +8,18 @@ import dev.belay.model.ServerName;
 import java.time.Instant;
 import java.util.Optional;
 
-/** What happened to drills, as stored for ever. */
+/** A change to the {@link DrillPlan}. These events are stored permanently. */
 public sealed interface DrillPlanEvent extends JournalEvent {
     /**
-     * Somebody wants drills.
-     *
-     * @param schedule empty: no longer
+     * The drill schedule was changed.
+     * @param schedule empty if automatic drills were disabled
      */
     record DrillsPlanned(Instant at, @WireName("monthly") Optional<TimeOfDay> schedule) implements DrillPlanEvent {}
 
-    /** A server has its turn, and one node cuts it off. */
+    /** A node started the scheduled drill of this server. */
     record DrillBegan(Instant at, ServerName server) implements DrillPlanEvent {}
 
-    /** A drill is over, also one that a person began, or there was none after all. */
+    /** A scheduled or manual drill finished, or was refused. */
     record DrillEnded(Instant at, ServerName server, @WireName("course") Verdict verdict, String result)
             implements DrillPlanEvent {}
 }

@@ -7,15 +7,14 @@ import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
 
-/** What is said about drills. */
+/** A request to schedule or start a failover drill, or to record its result. */
 public sealed interface DrillPlanInput {
-    /** An operator wants them at this time; empty: no longer. */
+    /** Sets the drill schedule, or disables automatic drills if {@code schedule} is empty. */
     record PlanDrills(@WireName("monthly") Optional<TimeOfDay> schedule) implements DrillPlanInput {}
 
     /**
-     * A node wants to cut this server off, as it is its turn.
-     *
-     * @param servers all that there are
+     * Requests permission to isolate a server whose drill is due.
+     * @param servers all servers of the cluster
      */
     record BeginDrill(ServerName server, List<ServerName> servers) implements DrillPlanInput {
         public BeginDrill {
@@ -23,6 +22,6 @@ public sealed interface DrillPlanInput {
         }
     }
 
-    /** The node that watched a drill tells what came of it. */
+    /** Records a drill's result. The node that monitored the drill sends this request. */
     @WireName("TellDrill") record RecordDrillResult(ServerName server, @WireName("course") Verdict verdict, String result) implements DrillPlanInput {}
 }

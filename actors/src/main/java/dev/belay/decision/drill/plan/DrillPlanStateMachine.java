@@ -16,8 +16,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Lets one node at a time begin a drill. That it began is stored before, so whoever comes second,
- * or next after a failover, begins none.
+ * The pure state machine for scheduled failover drills. A drill's start is stored before the drill
+ * runs. No other node can then start a second drill, even if the first node fails.
  */
 public final class DrillPlanStateMachine {
     private DrillPlanStateMachine() {}
@@ -48,11 +48,12 @@ public final class DrillPlanStateMachine {
         return new Accepted<>(List.of(event), List.of());
     }
 
-    /** Exhaustive over events and free of rules. */
+    /** Applies an event unconditionally. All validation belongs in {@link #decide}. */
     public static DrillPlan apply(DrillPlan state, DrillPlanEvent event) {
         return switch (event) {
             case DrillsPlanned(var at, var schedule) -> new DrillPlan(schedule, at, state.lastDrills());
-            // Whoever has to look at the last one has to until this one has gone well.
+            // If the previous drill needs attention, use OTHERWISE (not as forecast) to keep the
+            // server flagged until this drill succeeds.
             case DrillBegan(var at, var server) ->
                     withLastDrill(
                             state,

@@ -1,4 +1,4 @@
-/** The stored schedule and results of monthly drills. */
+/** The stored schedule and results of monthly failover drills. */
 @NullMarked
 package dev.belay.decision.drill.plan;
 

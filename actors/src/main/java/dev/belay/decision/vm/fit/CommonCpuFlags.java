@@ -10,16 +10,22 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Chooses CPU flags that keep a VM able to run on all of its eligible servers. */
+/** Chooses a VM's CPU flags so that the VM can run on all of its eligible servers. */
 public final class CommonCpuFlags {
-    /** Their state changes between checkpoints, which has never been tried with Windows. */
+    /**
+     * These flags add CPU state that changes between lockstep checkpoints. That combination is
+     * untested with Windows.
+     */
     private static final List<String> FLAGS_EXCLUDED_IN_LOCKSTEP = List.of("hv-synic", "hv-stimer");
 
     private final VmSpec spec;
     private final List<CpuIdentity> reportedCpus;
     private final boolean haveAllServersReported;
 
-    /** Takes what each eligible server has reported, if anything. */
+    /**
+     * Creates the chooser for a VM.
+     * @param servers each eligible server's report, or empty if it has not reported
+     */
     public CommonCpuFlags(VmSpec spec, List<Optional<QemuInfo>> servers) {
         this.spec = spec;
         this.reportedCpus =
@@ -30,7 +36,11 @@ public final class CommonCpuFlags {
         this.haveAllServersReported = reportedCpus.size() == servers.size();
     }
 
-    /** An unknown server may lack any mitigation, but enlightenments depend only on its kernel. */
+    /**
+     * Returns the flags for {@code cpuFlags: auto}. Spectre mitigations are added only if all
+     * servers have reported, because any CPU may lack them. Hyper-V enlightenments (paravirtual
+     * features for Windows) depend only on the kernel, so missing reports are tolerated for them.
+     */
     public List<String> automaticFlags() {
         var enlightenments =
                 CpuFlags.HYPER_V.stream()
@@ -41,7 +51,10 @@ public final class CommonCpuFlags {
         return Stream.concat(mitigations().filter(_ -> haveAllServersReported), enlightenments).toList();
     }
 
-    /** Returns the VM's flags that some server has, so that a backup restores on other hardware. */
+    /**
+     * Returns the VM's flags that at least one server supports, so that a backup can be restored on
+     * different hardware.
+     */
     public List<String> restorableFlags() {
         return spec.hardware().flags().stream()
                 .filter(flag ->
@@ -59,7 +72,11 @@ public final class CommonCpuFlags {
                 : Optional.empty();
     }
 
-    /** The host's CPU has them already, and a server's configured model takes precedence. */
+    /**
+     * Returns the mitigation flags that all servers support. The result is empty if the VM uses the
+     * host CPU, which already includes them. It is also empty if the VM uses the server's
+     * configured CPU model, because that setting takes precedence.
+     */
     private Stream<String> mitigations() {
         return CpuFlags.ALL.stream()
                 .filter(_ ->

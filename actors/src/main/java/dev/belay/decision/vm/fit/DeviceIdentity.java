@@ -17,16 +17,15 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Settles the slots, MAC addresses and boot order that a request leaves open, so that adding or
- * removing a device changes no other. For a new VM, {@code now} has no devices.
+ * Assigns the slots, MAC addresses and boot order that a request omits, so that adding or removing
+ * a device does not affect any other device. For a new VM, the {@code current} spec has no devices.
  */
 public final class DeviceIdentity {
     private DeviceIdentity() {}
 
     /**
-     * Returns the specification to store, unless it has {@link #validate}.
-     *
-     * @param macGenerator generates this VM's MAC addresses by number
+     * Returns the spec to store. The caller must check it with {@link #validate}.
+     * @param macGenerator returns the n-th generated MAC address of this VM
      */
     public static VmSpec resolve(VmSpec requested, VmSpec current, IntFunction<String> macGenerator) {
         var nicMatches = NicMatching.of(requested, current);
@@ -40,7 +39,10 @@ public final class DeviceIdentity {
                 .withBootOnce(current.bootOnce());
     }
 
-    /** Settles a VM that gets the disks of a backup, and with them its boot disk. */
+    /**
+     * Resolves the spec for reverting a VM to a backup. The backup's boot disk becomes the VM's
+     * boot disk.
+     */
     public static VmSpec resolveForRevert(VmSpec requested, VmSpec current, VmSpec backupSpec) {
         var specWithSlots = assignSlots(requested, slotsFrom(current, requested), slotsFrom(backupSpec, requested));
         var bootDisk = BootOrder.diskName(backupSpec);
@@ -68,7 +70,8 @@ public final class DeviceIdentity {
                 devices,
                 slots,
                 device -> IntStream.of(preferredSlots.getOrDefault(device.key(), device.defaultSlot())));
-        // Searching downward returns a reattached device to the gap that it left.
+        // Try the slots below the default first, so that a reattached device fills the gap that it
+        // left.
         assign(
                 devices,
                 slots,
@@ -82,7 +85,7 @@ public final class DeviceIdentity {
         return spec.withSlots(slots);
     }
 
-    /** Gives each device that has no slot yet its first free candidate. */
+    /** Puts each unassigned device into its first free candidate slot. */
     private static void assign(
             List<Device> devices,
             Map<String, Integer> slots,
@@ -136,7 +139,7 @@ public final class DeviceIdentity {
         var previousBootDisk = BootOrder.diskName(current).filter(_ -> current.boot().isEmpty()).orElse(firstDisk.get());
         boolean isFirstDiskNew = !BootOrder.isAttached(current, firstDisk.get());
         boolean isBootDiskReplaced = isFirstDiskNew && !BootOrder.isAttached(requested, previousBootDisk);
-        // Without a stored order, moving a disk to the top is how a VM file selects it.
+        // Without an explicit boot order, a user selects the boot disk by listing it first.
         boolean isReordered =
                 requestedOrder.isEmpty() && !isFirstDiskNew && BootOrder.isAttached(requested, previousBootDisk);
         var bootDisk = isBootDiskReplaced || isReordered ? firstDisk.get() : previousBootDisk;
@@ -150,7 +153,7 @@ public final class DeviceIdentity {
         return order.stream().distinct().toList();
     }
 
-    /** Returns why a settled specification is invalid. */
+    /** Returns the errors in a resolved spec. */
     public static List<FieldError> validate(VmSpec spec, VmSpec current) {
         var errors = new ArrayList<FieldError>();
         var owners = new HashMap<List<?>, Device>();
@@ -185,7 +188,7 @@ public final class DeviceIdentity {
         return errors;
     }
 
-    /** Returns the effects of a change that its author may not expect. */
+    /** Returns warnings about side effects that the user may not expect. */
     public static List<String> warnings(VmSpec requested, VmSpec resolved, VmSpec current) {
         var warnings = new ArrayList<String>();
         var remedy =

@@ -10,14 +10,17 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
- * Decides who goes first when a {@link DiskJob} meets a planned change that would end it: a
- * migration, an evacuation, a level change, a resize or a stop. A change that comes second waits,
- * and a job that comes second is refused. Nothing that handles a failure waits.
+ * Resolves conflicts between a {@link DiskJob} and a planned change that would abort it: a
+ * migration, an evacuation, a level change, a resize or a stop. A change waits for a running job,
+ * and a new job is refused while a change is pending. Failure handling never waits.
  */
 public final class DiskJobConflicts {
     private DiskJobConflicts() {}
 
-    /** Whether planned changes have to wait. Leaving unhealthy hardware is not planned. */
+    /**
+     * Returns whether planned changes have to wait for a job. A migration away from unhealthy
+     * hardware does not count as planned.
+     */
     public static boolean mustDeferChanges(VmState state, ClusterView view) {
         if (!(state instanceof VmState.Present present) || present.vm().jobs().isEmpty()) {
             return false;
@@ -31,7 +34,7 @@ public final class DiskJobConflicts {
         return vm.diskLender().isEmpty() && !willBeKilled && !(isUnhealthy && vm.shouldRun());
     }
 
-    /** Names the jobs that a planned change is waiting for. */
+    /** Describes the jobs that are delaying a planned change, if any. */
     public static Optional<String> describeBlockingJobs(VmState.Present state, ClusterView view) {
         if (!mustDeferChanges(state, view)) {
             return Optional.empty();
@@ -43,7 +46,6 @@ public final class DiskJobConflicts {
                 : Optional.empty();
     }
 
-    /** Names all jobs of the VM. */
     public static String describeJobs(Vm vm) {
         return vm.jobs().stream()
                 .map(DiskJob::title)
@@ -51,7 +53,7 @@ public final class DiskJobConflicts {
                 .collect(Collectors.joining(" and "));
     }
 
-    /** Explains why no job may begin now. */
+    /** Returns why a new job must be refused, or empty if it may begin. */
     public static Optional<String> jobRejectionReason(VmState.Present state, ClusterView view) {
         return plannedChange(state, view)
                 .map(change ->
@@ -59,7 +61,7 @@ public final class DiskJobConflicts {
                                 .formatted(change, state.vm().spec().name()));
     }
 
-    /** Names the planned change that is requested or under way. */
+    /** Returns the name of the planned change that is pending or in progress. */
     public static Optional<String> plannedChange(VmState.Present state, ClusterView view) {
         var vm = state.vm();
         if (RunRights.isDownOrFailingOver(state) || vm.diskLender().isPresent()) {

@@ -16,31 +16,35 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * How VMs leave a server that is in maintenance, or of which a part is sick that they use, and how
- * one goes to the server that its user names. One on two servers goes on on the other, and a second
- * copy is made elsewhere; one at level SYSTEM that runs there alone gets its second copy elsewhere
- * first, and so does one whose two servers are both to be empty. One at level RESTART is migrated:
- * another server gets its memory, and the disks that it does not reach itself. Its guest notices
- * none of that. One that cannot go stays, unless the operator wants it restarted: then it is asked
- * to shut down and starts where room was seen for it.
+ * Decides when and how a VM leaves its server. It leaves if the server is in maintenance, if it
+ * uses an unhealthy component, or if a user requested a migration.
  *
- * <p>For a sick part no VM is restarted, nor goes where it would be as badly off; and a second copy
- * on a sick server is better than none. When the part is well again, nothing moves back.
+ * <p>A VM at protection level SYSTEM normally runs in lockstep on a primary and a secondary server.
+ * It continues on one of them and then gets a new secondary elsewhere. If it runs alone, or both
+ * servers are being evacuated, it gets the new secondary first. A VM at a lower level is
+ * live-migrated, along with any disks that the target cannot access. All of this is transparent to
+ * the guest. If none of it is possible, the VM stays where it is, unless the operator allows it to
+ * be shut down and restarted elsewhere.
  *
- * <p>What is in maintenance or sick is read from the view: a moment too early or too late moves a
- * VM for nothing or delays it, and never runs it twice.
+ * <p>An unhealthy component causes neither a restart nor a migration to an equally unhealthy
+ * server. A secondary or disk mirror on an unhealthy server is kept, because it is better than no
+ * redundancy. VMs do not migrate back when the component recovers.
+ *
+ * <p>Maintenance and health are read from the {@link ClusterView}. A stale view can cause a
+ * needless or delayed migration, but never makes a VM run twice.
  */
 public final class EvacuationPolicy {
     /**
-     * After so many migrations in vain a VM gets a copy of its disks instead, or is restarted if
-     * that is wanted; one that can have neither is migrated on and on. These are more than are held
-     * against a VM that had a second copy just now.
+     * After this many failed migrations, a VM gets a disk mirror instead, or is restarted if the
+     * operator allows it. If neither is possible, migration is retried indefinitely. A VM carries
+     * over some failures when it reaches lockstep. This limit must exceed that number, so that at
+     * least one attempt remains.
      */
     public static final int MAX_MIGRATION_ATTEMPTS = 5;
 
     private EvacuationPolicy() {}
 
-    /** Whether the VM is to be migrated, if any server can take it. */
+    /** Returns whether the VM should be live-migrated, regardless of whether a target exists. */
     public static boolean shouldMigrate(Vm vm, RunRight runRight, ClusterView view) {
         return vm.shouldRun()
                 && vm.spec().level() != ProtectionLevel.SYSTEM
@@ -48,20 +52,18 @@ public final class EvacuationPolicy {
                 && shouldLeave(vm, runRight.server(), view);
     }
 
-    /** Whether the VM had better be on another server. */
     public static boolean shouldLeave(Vm vm, ServerName server, ClusterView view) {
         return isDepartureRequested(vm, server, view)
                 || (view.worstUnhealthyComponent(server, vm.spec()).isPresent() && !isProtectedByMirror(vm, server, view));
     }
 
-    /** Whether somebody wants this server to be without the VM. */
     private static boolean isDepartureRequested(Vm vm, ServerName server, ClusterView view) {
         return view.isInMaintenance(server) || vm.shouldMigrateFrom(server);
     }
 
     /**
-     * Whether the VM follows its mirror if it can. To migrate it the mirror would be given up
-     * first, and only the sick server would have the newest bytes.
+     * Returns whether the VM should rely on its mirror instead of migrating. A migration would drop
+     * the mirror first, leaving the only up-to-date disks on the unhealthy server.
      */
     private static boolean isProtectedByMirror(Vm vm, ServerName server, ClusterView view) {
         return vm.mirror().isPresent()
@@ -73,10 +75,6 @@ public final class EvacuationPolicy {
                 .flatMap(serverView -> serverView.worstUnhealthyComponent(Kind.DISK).or(() -> serverView.worstUnhealthyComponent(Kind.DRIVE)));
     }
 
-    /**
-     * Whether the VM is to be migrated, and a server looks able to take it. That may fail, and is
-     * tried again then.
-     */
     public static boolean isReadyToMigrate(Vm vm, RunRight runRight, ClusterView view) {
         return shouldMigrate(vm, runRight, view)
                 && vm.secondarySearch().failures() < MAX_MIGRATION_ATTEMPTS
@@ -84,9 +82,10 @@ public final class EvacuationPolicy {
     }
 
     /**
-     * Which of two replicas in lockstep goes on alone, if one of their servers is to be left. When
-     * both are to be empty it is the primary, which then gets a second copy on a third server; if
-     * no third one has room, the two stay. For a sick part only the primary gives way.
+     * Returns the lockstep replica that continues alone, or empty if the pair stays intact. If both
+     * servers are being evacuated and a third server has capacity, the primary continues and gets a
+     * new secondary there. An unhealthy component splits the pair only if the component is on the
+     * primary's server.
      */
     public static Optional<RunRight> survivingReplica(Lockstep state, ClusterView view) {
         boolean primaryMustLeave = isDepartureRequested(state.vm(), state.primary().server(), view);
@@ -110,8 +109,8 @@ public final class EvacuationPolicy {
     }
 
     /**
-     * Whether a third server has room that nobody else waits for. Two copies are not made one for
-     * the hope of a place.
+     * Returns whether a third server has enough unclaimed memory for a secondary. Without it,
+     * splitting the pair would only lose redundancy.
      */
     public static boolean hasThirdServerWithCapacity(Lockstep state, ClusterView view) {
         return PairEligibility.candidates(state.vm(), PairPurpose.LOCKSTEP, view, state.primary(), List.of())
@@ -122,8 +121,8 @@ public final class EvacuationPolicy {
     }
 
     /**
-     * Whether a second copy is being made where it may not stay. It is worth nothing yet, so it is
-     * no loss.
+     * Returns whether the sync's target server is in maintenance or too unhealthy to keep the
+     * secondary. Aborting the sync loses nothing, because the secondary is not usable yet.
      */
     public static boolean isSyncTargetUnsuitable(Syncing state, ClusterView view) {
 
@@ -158,8 +157,9 @@ public final class EvacuationPolicy {
     }
 
     /**
-     * Why a VM that ended there had better start elsewhere; empty if nothing speaks against that
-     * server, or no other one can take the VM.
+     * Returns why the VM should restart on another server after its process has terminated. The
+     * result is empty if the previous server is still suitable, or if no other server can host the
+     * VM.
      */
     public static Optional<String> reasonToRestartElsewhere(Vm vm, RunRight lastRunRight, ClusterView view) {
         var reason =
@@ -170,8 +170,8 @@ public final class EvacuationPolicy {
     }
 
     /**
-     * A server with room that nobody else waits for: a VM that runs is not ended for the hope of a
-     * place.
+     * Returns another server that has enough unclaimed memory for the VM. A running VM is stopped
+     * for a restart only if such a server exists.
      */
     public static Optional<ServerView> findRestartTarget(Vm vm, RunRight runRight, ClusterView view) {
         if (view.disarmPeriod().isPresent() || vm.spec().isPinned()) {

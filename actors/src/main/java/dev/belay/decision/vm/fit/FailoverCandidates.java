@@ -17,10 +17,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** VMs that a server may have to start when what runs them now fails. */
+/** Finds the VMs that a server may have to start if their current server fails. */
 public final class FailoverCandidates {
     /**
-     * @param diskConflicts disks of it that another VM has, in sentences
+     * A VM that may fail over to the server.
+     * @param diskConflicts one message per disk file that another VM is already using
      */
     public record Candidate(VmSpec vm, List<String> diskConflicts) {
         public Candidate {
@@ -47,8 +48,9 @@ public final class FailoverCandidates {
     }
 
     /**
-     * Servers without a copy check an adopted VM too (see {@link StartReadiness}), and need no image
-     * for that.
+     * Returns the spec whose prerequisites the server checks. An adopted (libvirt-launched) VM is
+     * checked even by servers that have no copy of its disks (see {@link StartReadiness}). Its
+     * unneeded base images are omitted, so that those servers do not report them as missing.
      */
     private static VmSpec specToCheck(Vm vm) {
         return vm.spec().adopted().isPresent()
@@ -60,7 +62,10 @@ public final class FailoverCandidates {
         return runRight.filter(replica -> replica.server().equals(server)).isPresent();
     }
 
-    /** Which VM that runs, or may, has each file open for writing that this server would need. */
+    /**
+     * Maps disk paths to the VM that may be writing to them. Covers only the files that this server
+     * can access.
+     */
     private static Map<String, VmName> writersByPath(ServerName server, Collection<Present> vms) {
         var writersByPath = new HashMap<String, VmName>();
         for (var state : vms) {

@@ -18,11 +18,11 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * When a server fails, all its VMs need room elsewhere at once. By priority, as then, each is given
- * the room that those before it leave. Its cost grows with the number of VMs, not with its square.
+ * Checks whether all VMs of a server could restart elsewhere if that server failed. As in a real
+ * failover, VMs are placed in priority order, and each placement reduces the free memory. The
+ * running time must stay below quadratic in the number of VMs.
  */
 public final class FailoverCapacity {
-    /** More names than these cannot be read at a glance. */
     private static final int MAX_LISTED_VMS = 5;
 
     private static final Comparator<Present> PLACEMENT_ORDER =
@@ -32,12 +32,15 @@ public final class FailoverCapacity {
 
     private FailoverCapacity() {}
 
-    /** VMs for which there is room elsewhere, but not beside the others of their server. */
+    /**
+     * Returns the VMs that could fail over individually, but would lack memory if all VMs of their
+     * server failed over together.
+     */
     public static Map<VmName, Shortage> shortages(ClusterView view, Collection<Present> vms) {
         var byServer =
                 new TreeMap<ServerName, List<Present>>(Comparator.comparing(ServerName::value));
         for (var state : vms) {
-            // The second half of a pair has its room already.
+            // A lockstep secondary already has its memory reserved.
             if (state.vm().shouldRun() && !(state instanceof Lockstep)) {
                 RunRights.current(state)
                         .ifPresent(runRight ->

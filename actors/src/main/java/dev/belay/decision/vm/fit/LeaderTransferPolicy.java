@@ -10,36 +10,32 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Who should lead the journal. When the server of a VM in lockstep is lost and leads, too, the
- * other one goes on only after an election; when it does not, at once. So the leader hands over to
- * a voter that runs nothing of the kind, a witness first of all, and for nothing less: each change
- * holds up the writes of a moment.
+ * Decides when the Raft leader should transfer leadership. If the leader's server fails, a lockstep
+ * VM on that server cannot fail over until a new leader is elected. Leadership therefore moves to a
+ * voter with a lower {@link #failureCost}, preferably a witness (a node that runs no VMs). It moves
+ * for no other reason, because each transfer briefly delays writes.
  *
- * <p>A voter that does not keep what it was handed, or does not take it, is not worth an election
- * each time: a change soon after the last one is followed by a longer rest.
+ * <p>A target may fail to take or keep leadership. To avoid repeated elections, each transfer is
+ * followed by a cooldown. The cooldown doubles when transfers occur in quick succession.
  *
- * <p>Time comes in as looks at equal distances, while the node leads and while it does not. It is
- * kept by the node that hands over; another one that leads knows nothing of it.
- *
- * @param candidate who should lead, at the last look
- * @param consecutivePolls in a row that said so
- * @param pollsSinceTransfer looks since this node last handed over, or {@link #MAX_COUNTED_POLLS}
- * @param backoffExponent how many times in a row it did so soon after the time before
+ * <p>Time is measured in polls, which occur at a fixed interval whether or not this node leads. The
+ * state is local to each node.
+ * @param candidate the preferred leader at the last poll
+ * @param consecutivePolls the number of consecutive polls that chose that candidate
+ * @param pollsSinceTransfer the polls since this node's last transfer, capped at {@link
+ * #MAX_COUNTED_POLLS}
+ * @param backoffExponent how many times the cooldown has doubled
  */
 public record LeaderTransferPolicy(Optional<ServerName> candidate, int consecutivePolls, int pollsSinceTransfer, int backoffExponent) {
-    /** What is seen only for a moment moves nobody. */
+    /** Prevents a transient condition from triggering a transfer. */
     static final int MIN_STABLE_POLLS = 10;
 
-    /**
-     * After a change so many looks pass until the next one is thought of, and twice as many after
-     * each change in vain.
-     */
     static final int BASE_COOLDOWN_POLLS = 60;
 
-    /** A change counts as soon after another if it comes within so many of its rests. */
+    /** The backoff resets if this many cooldown periods pass between two transfers. */
     static final int BACKOFF_RESET_COOLDOWNS = 10;
 
-    /** After so many changes in vain a rest lasts an hour, and grows no more. */
+    /** Caps the cooldown at about an hour. */
     static final int MAX_BACKOFF_EXPONENT = 6;
 
     private static final int MAX_COUNTED_POLLS = BACKOFF_RESET_COOLDOWNS * (BASE_COOLDOWN_POLLS << MAX_BACKOFF_EXPONENT);
@@ -47,13 +43,15 @@ public record LeaderTransferPolicy(Optional<ServerName> candidate, int consecuti
     public static final LeaderTransferPolicy INITIAL = new LeaderTransferPolicy(Optional.empty(), 0, MAX_COUNTED_POLLS, 0);
 
     /**
-     * @param eligible it answers and has what the leader has
-     * @param failureCost see {@link #failureCost}
+     * A possible leader.
+     * @param eligible whether the voter responds and has caught up with the leader's log
+     * @param failureCost see {@link LeaderTransferPolicy#failureCost}
      */
     public record Voter(ServerName name, boolean witness, boolean eligible, int failureCost) {}
 
     /**
-     * @param transferTo the voter that is to lead from here on, if any
+     * The outcome of a poll.
+     * @param transferTo the voter to transfer leadership to, if any
      */
     public record PollResult(LeaderTransferPolicy next, Optional<ServerName> transferTo) {}
 
@@ -70,7 +68,7 @@ public record LeaderTransferPolicy(Optional<ServerName> candidate, int consecuti
         return new PollResult(new LeaderTransferPolicy(Optional.empty(), 0, 0, nextExponent), newCandidate);
     }
 
-    /** What takes the place of a look while another node leads. */
+    /** Advances time by one poll while another node is the leader. */
     public LeaderTransferPolicy pollAsFollower() {
         return new LeaderTransferPolicy(Optional.empty(), 0, nextPollCount(), backoffExponent);
     }
@@ -101,9 +99,11 @@ public record LeaderTransferPolicy(Optional<ServerName> candidate, int consecuti
     }
 
     /**
-     * How much it would cost to lose the node as the leader, too. 2: it runs a VM at level SYSTEM.
-     * 1: it has the second copy of one, which holds up the first until the journal says who goes
-     * on; or it is in maintenance, and likely to be switched off. 0: neither.
+     * Rates how harmful it would be to lose the node while it is the leader. A VM that loses its
+     * secondary or mirror is blocked until a leader has committed that loss. A node in maintenance
+     * is likely to be powered off.
+     * @return 2 if the node runs a VM at protection level SYSTEM (lockstep); 1 if it hosts a
+     * secondary or mirror, or is in maintenance; otherwise 0
      */
     public static int failureCost(ServerName node, Collection<Present> vms, boolean isInMaintenance) {
         boolean hostsPrimary =

@@ -10,9 +10,12 @@ import java.util.function.BiPredicate;
 import java.util.function.Function;
 import java.util.function.Predicate;
 
-/** Finds which NIC of an existing VM each requested NIC stands for, because NICs have no names. */
+/**
+ * Matches the NICs in a requested spec to the NICs of the existing VM. NICs have no names, so they
+ * are matched by their properties.
+ */
 final class NicMatching {
-    /** From the closest resemblance to the loosest. */
+    /** The properties to compare, from the strictest match to the loosest. */
     private static final List<Function<NicSpec, Object>> MATCH_KEYS =
             List.of(
                     nic -> nic.withMac(""),
@@ -29,7 +32,10 @@ final class NicMatching {
         this.existing = existing;
     }
 
-    /** Maps indexes in {@code requestedSpec} to indexes in {@code currentSpec}. A new NIC has no entry. */
+    /**
+     * Maps NIC indexes in the requested spec to indexes in the current spec. A new NIC has no
+     * entry.
+     */
     static Map<Integer, Integer> of(VmSpec requestedSpec, VmSpec currentSpec) {
         var requested = requestedSpec.nics();
         var existing = currentSpec.nics();
@@ -38,7 +44,8 @@ final class NicMatching {
         matching.match((newIndex, oldIndex) ->
                 requestedSpec.slots().getOrDefault(Slots.nic(requestedSpec, newIndex).key(), -1)
                         == Slots.nic(currentSpec, oldIndex).slotIn(currentSpec));
-        // A NIC with a new MAC address is more likely to be new itself, so it goes last.
+        // A NIC that specifies an unknown MAC address is more likely to be new, so it is matched
+        // last.
         matching.matchByKeys(nic -> nic.mac().isEmpty());
         matching.matchByKeys(_ -> true);
         matching.match(Integer::equals);
@@ -52,7 +59,7 @@ final class NicMatching {
                             filter.test(requested.get(newIndex))
                                     && key.apply(requested.get(newIndex))
                                             .equals(key.apply(existing.get(oldIndex)));
-            // Positions mean nothing once an entry was added or removed.
+            // List positions are comparable only if the number of NICs is unchanged.
             if (requested.size() == existing.size()) {
                 match(hasSameKey.and(Integer::equals));
             }

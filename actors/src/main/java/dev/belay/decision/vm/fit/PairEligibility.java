@@ -24,19 +24,17 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Whether a second server can take a running VM: it gets what the first one's QEMU sends of itself,
- * which only the same QEMU certainly understands, and the guest goes on there on the CPU that it
- * knows. A copy of its disks any server can have.
+ * Determines whether a server can become a running VM's lockstep secondary, migration target or
+ * disk mirror. The first two receive QEMU's internal state and resume the guest, so they need a
+ * compatible QEMU and CPU. A mirror has no such requirements.
  */
 public final class PairEligibility {
-    /**
-     * The secondary keeps the guest's memory twice: as it is, and as it was at the last checkpoint.
-     */
+    /** A secondary holds the guest's memory twice: the current state and the last checkpoint. */
     private static final int SECONDARY_MEMORY_FACTOR = 2;
 
     private PairEligibility() {}
 
-    /** How much memory the second server has to keep for the VM. */
+    /** Returns the memory that the second server has to reserve for the VM. */
     public static int secondaryMiB(VmSpec spec, PairPurpose purpose) {
         return switch (purpose) {
             case LOCKSTEP -> SECONDARY_MEMORY_FACTOR * spec.memoryMiB();
@@ -45,12 +43,11 @@ public final class PairEligibility {
         };
     }
 
-    /** Whether any server looks able to take the VM for this purpose. */
     public static boolean hasCandidate(Vm vm, PairPurpose purpose, RunRight runRight, ClusterView view) {
         return candidates(vm, purpose, view, runRight, List.of()).findAny().isPresent();
     }
 
-    /** The servers that look able to take the VM for this purpose, the best first. */
+    /** Returns the servers that appear eligible for this purpose, best first. */
     public static Stream<ServerView> candidates(
             Vm vm, PairPurpose purpose, ClusterView view, RunRight runRight, List<PlacementRefusal> priorRefusals) {
         var source = view.server(runRight.server());
@@ -64,7 +61,7 @@ public final class PairEligibility {
                         .filter(server -> !server.name().equals(runRight.server()))
                         .toList();
         var eligibleServers = otherServers.stream().filter(isEligible).toList();
-        // A server in quarantine is better than none.
+        // Quarantined servers are the last resort.
         return eligibleServers.isEmpty()
                 ? otherServers.stream()
                         .filter(ServerView::quarantined)
@@ -95,7 +92,8 @@ public final class PairEligibility {
     }
 
     /**
-     * @param source the server on which it runs
+     * Returns why {@code server} is not eligible for this purpose.
+     * @param source the server that runs the VM
      */
     public static Optional<PlacementRefusal> refusal(
             Vm vm,
@@ -124,8 +122,8 @@ public final class PairEligibility {
     }
 
     /**
-     * With no third server to choose, a copy is worth having even where libvirt cannot start the
-     * VM.
+     * Returns whether an adopted (libvirt-launched) VM has only one possible mirror server. A disk
+     * copy there is worth having even if that server's libvirt cannot start the VM.
      */
     private static boolean isOnlyPossibleMirror(Vm vm, PairPurpose purpose, ClusterView view) {
         return purpose == PairPurpose.MIRROR
@@ -133,7 +131,7 @@ public final class PairEligibility {
                 && view.servers().size() == 2;
     }
 
-    /** Only where the VM is to go on it needs all of itself. */
+    /** Rules out every server except the requested migration target. Mirrors are exempt. */
     private static Optional<PlacementRefusal> wrongTargetRefusal(Vm vm, PairPurpose purpose, ServerView server) {
         return vm.migrationTarget()
                 .filter(target -> purpose != PairPurpose.MIRROR && !target.equals(server.name()))
@@ -143,8 +141,8 @@ public final class PairEligibility {
     }
 
     /**
-     * Why a second server is too sick to help: the disk that is to get a copy has failed, or the VM
-     * is to leave for a sick part and would be as badly off there.
+     * Returns a refusal in two cases: the VM has mirrored disks and the target's storage has
+     * failed, or the VM is leaving an unhealthy server and the target is no healthier.
      */
     static Optional<PlacementRefusal> healthRefusal(
             Vm vm, PairPurpose purpose, ServerView source, ServerView target) {
@@ -176,17 +174,17 @@ public final class PairEligibility {
     }
 
     /**
-     * Whether the mirror has all disks of the VM. One daemon serves them all, so they fail
-     * together, and the guest needs each of them elsewhere.
+     * Returns whether the guest could continue on a mirror after a local storage failure. A single
+     * storage daemon serves all of the VM's disks, so they fail together, and each needs a copy.
      */
     public static boolean areAllDisksMirrored(Vm vm) {
         return vm.spec().disks().stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED);
     }
 
     /**
-     * What speaks against the server on which the VM runs, and so against every second one.
-     *
-     * @param server empty: not known here, and so not what fits it
+     * Returns a refusal if the VM's current server cannot be paired with any target.
+     * @param server empty if the server's status is unknown, in which case compatibility cannot be
+     * checked
      */
     static Optional<PlacementRefusal> sourceRefusal(
             PairPurpose purpose, ServerName name, Optional<ServerView> server) {
@@ -195,7 +193,7 @@ public final class PairEligibility {
                 .map(reason -> new PlacementRefusal(name, "the VM is running there, but " + reason, false));
     }
 
-    /** What speaks against {@code target} for a VM that runs on {@code source}. */
+    /** Returns why the target's QEMU or CPU cannot receive a VM from the source. */
     static Optional<PlacementRefusal> targetRefusal(
             VmSpec spec, PairPurpose purpose, ServerView source, ServerView target) {
         if (spec.runsOnXen()) {
@@ -225,8 +223,8 @@ public final class PairEligibility {
         var sourceQemu = source.qemu().orElseThrow();
         var targetQemu = target.qemu().orElseThrow();
         if (spec.adopted().isPresent()) {
-            // libvirt pins the machine type, and refuses to start a target that lacks the CPU
-            // model.
+            // Only the host CPU needs a check: libvirt pins the machine type, and rejects a target
+            // that lacks a named CPU model.
             return spec.hardware()
                     .cpu()
                     .filter(_ ->
@@ -256,7 +254,8 @@ public final class PairEligibility {
                     "has QEMU %s but %s has %s, and CPU model %s may differ between them (stop and start the VM instead)"
                             .formatted(targetQemu.version(), source.name(), sourceQemu.version(), model));
         }
-        // A newer QEMU has a newer default type, but the VM keeps its own.
+        // A newer QEMU has a newer default machine type, but the VM keeps its own type, so an
+        // upgrade is exempt.
         if (!isUpgrade && !sourceQemu.machine().equals(targetQemu.machine())) {
             return Optional.of(
                     "uses machine type %s but %s uses %s, and the types must match (belay.qemu.machine)"
@@ -267,7 +266,7 @@ public final class PairEligibility {
                     "uses accelerator %s but %s uses %s, and the accelerators must match (belay.qemu.accel, /dev/kvm)"
                             .formatted(targetQemu.accelerator(), source.name(), sourceQemu.accelerator()));
         }
-        // The guest has looked at its CPU once, and would go on with another one.
+        // The guest detects its CPU only at boot, so the CPU must not change while it runs.
         var sourceCpu = CpuIdentity.parse(sourceQemu.cpu());
         var nativeTargetCpu = CpuIdentity.parse(targetQemu.cpu());
         var targetCpu = isMigration ? nativeTargetCpu.afterMigrationFrom(sourceCpu) : nativeTargetCpu;
@@ -281,8 +280,10 @@ public final class PairEligibility {
     }
 
     /**
-     * A guest keeps its first TSC rate, but only servers' rates are compared. It must therefore not
-     * reach a server from which it could continue to one that cannot scale.
+     * Prevents a later mismatch of the time stamp counter (TSC) rate. On a target that scales its
+     * TSC, the guest keeps its original rate. The guest could then migrate to a third server that
+     * has the target's rate but cannot scale. That mismatch would go unnoticed, because only the
+     * servers' rates are compared.
      */
     static Optional<PlacementRefusal> tscScalingRefusal(
             VmSpec spec,

@@ -18,15 +18,22 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
 
-/** What a new VM may not have, because another VM has it: copied specifications have it twice. */
+/**
+ * Detects disk files and MAC addresses that another VM already uses. Such conflicts typically arise
+ * when a spec is copied.
+ */
 public final class ResourceConflicts {
     private ResourceConflicts() {}
 
     /**
-     * @param servers where its local disks can be; empty: anywhere
+     * The resources that a VM uses.
+     * @param servers the servers that may hold the VM's local disks; empty for any server
      */
     public record VmResources(VmSpec spec, Set<ServerName> servers) {
-        /** Of a VM that is stopped, another one may use the disks: to mend them, say. */
+        /**
+         * Omits the disks if the VM is stopped. Another VM may then use those disks, for example to
+         * repair them.
+         */
         public static VmResources of(Present vm) {
             var resources = of(vm.vm());
             return vm instanceof Stopped
@@ -44,7 +51,9 @@ public final class ResourceConflicts {
     }
 
     /**
-     * @param displayName names a VM, unless the user may not see it
+     * Returns the fields of the spec that conflict with other VMs.
+     * @param displayName formats a VM's name for a message, or hides it if the user may not see
+     * that VM
      */
     public static List<FieldError> validate(
             VmSpec spec, Collection<VmResources> others, Function<VmName, String> displayName) {
@@ -78,7 +87,7 @@ public final class ResourceConflicts {
         return errors;
     }
 
-    /** A VM that runs, or is to run, and uses a disk of this one. */
+    /** Returns another VM that uses a disk of {@code vm}. Stopped VMs are ignored. */
     public static Optional<VmName> findVmUsingDisksOf(Vm vm, Collection<Present> vms) {
         var resources = VmResources.of(vm);
         return vms.stream()
@@ -88,7 +97,7 @@ public final class ResourceConflicts {
                 .findFirst();
     }
 
-    /** Tells of VMs that are stopped, and cannot start as long as this one uses their disks. */
+    /** Returns a warning for each stopped VM that shares a disk with this spec. */
     public static List<String> warnings(VmSpec spec, Collection<Present> vms) {
         return vms.stream()
                 .filter(Stopped.class::isInstance)
@@ -116,7 +125,7 @@ public final class ResourceConflicts {
         }
     }
 
-    /** Whether both cards have one address in one network: another bridge is another network. */
+    /** Different bridges count as separate networks, so a MAC address may appear on both. */
     private static boolean hasSameMacAndBridge(NicSpec nic, NicSpec other) {
         return nic.bridge().equals(other.bridge()) && nic.mac().equalsIgnoreCase(other.mac());
     }
@@ -134,7 +143,7 @@ public final class ResourceConflicts {
                     "VM '%s' already uses this disk, and two writers would corrupt it. Use another file"
                             .formatted(name));
         }
-        // A mirrored disk is a copy of its image once it is made.
+        // A mirrored disk reads its base image only while the disk is created.
         if (ownDisk.kind() == DiskKind.MIRRORED || otherDisk.kind() == DiskKind.MIRRORED) {
             return Optional.empty();
         }
@@ -153,7 +162,7 @@ public final class ResourceConflicts {
                         .equals(other.path().map(ResourceConflicts::normalizePath));
     }
 
-    /** The segments of a path, with {@code .} and {@code ..} resolved. */
+    /** Returns the segments of a path, with {@code .} and {@code ..} resolved. */
     private static List<String> normalizePath(String path) {
         var segments = new ArrayList<String>();
         for (var segment : path.split("/", -1)) {
@@ -169,8 +178,8 @@ public final class ResourceConflicts {
     }
 
     /**
-     * Whether both VMs can reach the same file: on another server the same path is another file,
-     * unless the servers share it.
+     * Returns whether equal paths can refer to the same file. On different servers they do so only
+     * if the storage is shared.
      */
     private static boolean canAccessSameFile(
             Set<ServerName> servers, DiskSpec ownDisk, VmResources other, DiskSpec otherDisk) {

@@ -21,15 +21,17 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Which servers could start a VM, or go on with it, as far as is known here, and what speaks
- * against the others.
+ * Determines which servers can start or take over a VM, and why the other servers cannot. All
+ * results are based on a {@link ClusterView}, which may be slightly stale. A {@link RunRight}
+ * identifies a replica, which is the VM's process on one server.
  */
 public final class ServerEligibility {
     private ServerEligibility() {}
 
     /**
-     * The best server that could start the VM. It may be one whose room others wait for, or to
-     * which the VM may not move by itself now.
+     * Returns the best server that could start the VM. Does not check whether higher-priority VMs
+     * are waiting for that server's capacity, or whether an operator has suspended automatic
+     * failover.
      */
     public static Optional<ServerName> bestServer(Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals) {
         return rankServers(vm.spec(), view)
@@ -40,8 +42,8 @@ public final class ServerEligibility {
     }
 
     /**
-     * The best server that could start the VM, or else one in quarantine, which is better than
-     * none.
+     * Returns the best server that could start the VM. As a last resort, this may be a server that
+     * is quarantined after repeated failures.
      */
     public static Optional<ServerName> bestServerAllowingQuarantine(Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals) {
         return bestServer(vm, view, priorRefusals)
@@ -52,13 +54,11 @@ public final class ServerEligibility {
                                 .findFirst());
     }
 
-    /** Whether the VM could start there now, be the server in quarantine or not. */
     static boolean canStartIgnoringQuarantine(Vm vm, ServerView server, List<PlacementRefusal> priorRefusals) {
         return hasUpToDateDisks(vm, server.name())
                 && refusal(vm, vm.spec().memoryMiB(), server.withoutQuarantine(), priorRefusals).isEmpty();
     }
 
-    /** Why each of the other servers could not start the VM now. */
     public static List<PlacementRefusal> refusalsOfOtherServers(Vm vm, ClusterView view, ServerName currentServer) {
         return view.servers().stream()
                 .filter(server -> !server.name().equals(currentServer))
@@ -74,7 +74,9 @@ public final class ServerEligibility {
                 .toList();
     }
 
-    /** All servers, the best first. One that is well comes before one that the VM prefers. */
+    /**
+     * Returns all servers, best first. Health takes precedence over the VM's placement preferences.
+     */
     public static Stream<ServerView> rankServers(VmSpec spec, ClusterView view) {
         var placement = spec.placement();
         return view.servers().stream()
@@ -89,7 +91,7 @@ public final class ServerEligibility {
                                 .thenComparing(server -> server.name().value()));
     }
 
-    /** How bad the sickest part is that such a VM would use there. */
+    /** Returns the health of the worst component that the VM would use on the server. */
     static Health worstHealth(VmSpec spec, ServerView server) {
         return server.worstUnhealthyComponent(spec).map(Component::health).orElse(Health.HEALTHY);
     }
@@ -98,7 +100,7 @@ public final class ServerEligibility {
         return vm.upToDateServers().isEmpty() || vm.upToDateServers().contains(server);
     }
 
-    /** A VM starts only from the newest bytes of its disks. */
+    /** Returns a refusal if the server has no up-to-date copy of the VM's disks. */
     public static Optional<PlacementRefusal> outdatedDisksRefusal(Vm vm, ServerView server) {
         if (hasUpToDateDisks(vm, server.name())) {
             return Optional.empty();
@@ -116,8 +118,8 @@ public final class ServerEligibility {
     }
 
     /**
-     * While the cluster is disarmed, a VM that was lost or failed stays with the server that it was
-     * on when that began. A start that a user asked for is no move.
+     * Returns a refusal if the VM would fail over to a different server while an operator has
+     * disarmed (suspended) automatic failover. Manual starts are not affected.
      */
     public static Optional<PlacementRefusal> disarmedRefusal(Vm vm, ClusterView view, ServerName server) {
         boolean changesServer = vm.failover().filter(failover -> !failover.from().equals(server)).isPresent();
@@ -126,7 +128,7 @@ public final class ServerEligibility {
                 .map(disarmPeriod -> new PlacementRefusal(server, disarmPeriod.describe(), false));
     }
 
-    /** What speaks against running the VM there, be it as the first of a pair or as the second. */
+    /** Returns why the server cannot run a replica of the VM, whether primary or secondary. */
     public static Optional<PlacementRefusal> refusal(
             Vm vm, int memoryMiB, ServerView server, List<PlacementRefusal> priorRefusals) {
         var priorRefusal =
@@ -143,8 +145,8 @@ public final class ServerEligibility {
     }
 
     /**
-     * An earlier copy that is still being ended keeps the VM from a server. Where the newest bytes
-     * are it need not wait for that, as the new start ends the copy first.
+     * Rules out a server where an earlier replica is still terminating. A server with up-to-date
+     * disks is exempt, because a start there terminates the earlier replica first.
      */
     private static Optional<String> terminatingReplicaObstacle(Vm vm, ServerView server) {
         return vm.terminatingReplicas().stream()
@@ -182,7 +184,10 @@ public final class ServerEligibility {
         return Optional.empty();
     }
 
-    /** Why a server that was asked to keep memory is not waited for any longer. */
+    /**
+     * Returns why the candidate has become unavailable, in which case a pending reservation request
+     * should be abandoned.
+     */
     public static Optional<String> unavailabilityReason(ServerName candidate, ClusterView view) {
         var server = view.server(candidate).filter(ServerView::acceptsWork);
         if (server.isEmpty()) {
@@ -205,8 +210,8 @@ public final class ServerEligibility {
     }
 
     /**
-     * Whether the replica's server was not given up since, as far as is known here. If it does not
-     * answer, it may be back in a moment.
+     * Returns whether the replica's server is unfenced and still has the same incarnation
+     * (generation number). An unresponsive server counts as live, because it may recover shortly.
      */
     public static boolean isIncarnationLive(ClusterView view, RunRight runRight) {
         return view.server(runRight.server())
@@ -214,15 +219,15 @@ public final class ServerEligibility {
                 .isPresent();
     }
 
-    /** Whether the journal would not refuse the replica a right, as far as is known here. */
+    /** Returns whether the journal is expected to accept a grant of this run right. */
     public static boolean canReceiveRunRight(ClusterView view, RunRight runRight) {
         return isIncarnationLive(view, runRight)
                 && view.server(runRight.server()).filter(server -> !server.suspect()).isPresent();
     }
 
     /**
-     * Whether the replica could be told now to go on alone. To choose one that cannot be told would
-     * outdate the other for nothing.
+     * Returns whether the replica can be instructed to continue without its peer. Choosing an
+     * unreachable replica would needlessly mark the peer's disks as outdated.
      */
     public static boolean canGoSolo(ClusterView view, RunRight runRight) {
         return canReceiveRunRight(view, runRight)
@@ -232,7 +237,8 @@ public final class ServerEligibility {
     }
 
     /**
-     * Why a VM that should run could not start there once its instances have freed their memory.
+     * Returns why the VM could not restart on the server, even after its replicas have freed their
+     * memory. Returns empty if the VM is not meant to run.
      */
     public static Optional<String> restartObstacle(VmState.Present state, ServerView server) {
         var spec = state.vm().spec();

@@ -17,9 +17,9 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** Lets a VM boot after those that its specification lists under {@code after}. */
+/** Delays a VM's boot until its dependencies ({@link VmSpec#after}) are up. */
 public final class StartOrder {
-    /** How long a VM waits for others. One that cannot start must not keep the rest down. */
+    /** Limits the wait, because a dependency may never start. */
     public static final Duration DEPENDENCY_TIMEOUT = Duration.ofMinutes(2);
 
     /** A VM counts as up when it has run this long. */
@@ -28,7 +28,8 @@ public final class StartOrder {
     private StartOrder() {}
 
     /**
-     * Returns the VMs that should run and are not up yet. Stopped and unknown ones do not count.
+     * Returns the dependencies that should run but are not up yet, ignoring stopped and unknown
+     * VMs.
      */
     public static List<VmName> pendingDependencies(VmSpec spec, ClusterView view) {
         return spec.after().stream()
@@ -48,9 +49,9 @@ public final class StartOrder {
     }
 
     /**
-     * Adds the VMs that others depend on to a view.
-     *
-     * @param isBooting whether a VM started less than {@link #BOOT_TIME} ago
+     * Adds two kinds of VM to the view: dependencies of other VMs, and members of anti-affinity
+     * groups.
+     * @param isBooting tests whether a VM started less than {@link #BOOT_TIME} ago
      */
     public static ClusterView withRelatedVms(
             ClusterView view,
@@ -84,7 +85,10 @@ public final class StartOrder {
         return view.withRelatedVms(relatedVms);
     }
 
-    /** Returns a cycle that this specification would close, beginning and ending with its VM. */
+    /**
+     * Returns a dependency cycle that this spec would create. The list begins and ends with the
+     * spec's VM.
+     */
     public static Optional<List<VmName>> findCycle(VmSpec spec, Stream<VmSpec> others) {
         var dependencies = new HashMap<VmName, List<VmName>>();
         others.forEach(other -> dependencies.put(other.name(), other.after()));

@@ -5,12 +5,12 @@ import dev.belay.model.VmSpec;
 import java.util.Optional;
 
 /**
- * Interprets what servers report about the VMs that they may have to start. For an adopted VM,
- * silence is not enough: a server reports an empty text or a notice once libvirt has started the VM
- * there.
+ * Interprets the servers' reports on whether they could start a VM. Normally, a server reports only
+ * problems. For a VM that libvirt launches, the server must also report that a trial start has
+ * succeeded. It does so with an empty text or with a text that begins with {@link #NOTICE_PREFIX}.
  */
 public final class StartReadiness {
-    /** Begins a report that does not prevent a start. */
+    /** Marks a report that does not prevent a start. */
     public static final String NOTICE_PREFIX = "Notice: ";
 
     public static final String TRIAL_START_PENDING = "libvirt has not completed a trial start yet";
@@ -24,7 +24,7 @@ public final class StartReadiness {
                 .filter(report -> !report.isEmpty() && !report.startsWith(NOTICE_PREFIX));
     }
 
-    /** Returns what was changed in libvirt without Belay, in full sentences. */
+    /** Returns a description of changes that were made directly in libvirt, bypassing Belay. */
     public static Optional<String> notice(VmSpec spec, ClusterView view) {
         return spec.adopted().stream()
                 .flatMap(_ -> view.servers().stream())

@@ -14,18 +14,19 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Pairs of which neither server answers. Nobody else has their disks, and their halves may live by
- * each other (safety.md 14): to fence one of the two servers would help nobody, and end a guest
- * that runs.
+ * Detects lockstep pairs (one VM running on two servers) in which neither server responds. The two
+ * replicas may still be running, because they can keep each other alive without contact with the
+ * cluster (safety.md 14). No other server has the VM's disks. Fencing either server would therefore
+ * kill a running guest without enabling a restart.
  */
 public final class UnreachablePairs {
     private UnreachablePairs() {}
 
     /**
-     * Whether all that runs on a server that does not answer, and all that it keeps memory for, are
-     * halves of such pairs.
-     *
-     * @param isPeerUnreachable whether the other half's server does not answer, and has not started anew
+     * Returns whether an unresponsive server hosts at least one unreachable pair and no other VMs.
+     * VMs that have only a disk mirror on the server are ignored.
+     * @param isPeerUnreachable tests whether the peer's server is unresponsive and has not
+     * restarted
      */
     public static boolean hostsOnlyUnreachablePairs(
             ServerState.Live server, Function<VmName, VmState> vms, Predicate<RunRight> isPeerUnreachable) {
@@ -38,8 +39,8 @@ public final class UnreachablePairs {
     }
 
     /**
-     * A mirror does not count: it is given up at the word of the server that writes to it, whatever
-     * becomes of its own.
+     * Returns whether the server holds the VM's disk mirror. A mirror is no reason to fence its
+     * server, because the VM can drop an unresponsive mirror without fencing.
      */
     private static boolean hostsMirrorOf(ServerState.Server server, VmState vm) {
         return vm instanceof VmState.Present present
@@ -58,7 +59,6 @@ public final class UnreachablePairs {
                 && peer(pair, server.name()).filter(isPeerUnreachable).isPresent();
     }
 
-    /** The half on the other server. */
     private static Optional<RunRight> peer(Lockstep pair, ServerName server) {
         return members(pair).filter(member -> !member.server().equals(server)).findFirst();
     }
@@ -67,7 +67,10 @@ public final class UnreachablePairs {
         return Stream.of(pair.primary(), pair.secondary());
     }
 
-    /** Whether the VM has, or had, a half on that server that may live by the other one. */
+    /**
+     * Returns whether the server hosts a current or terminating member of the VM's pair. The peer
+     * may be keeping such a member alive.
+     */
     public static boolean hasPairMemberOn(VmState vm, ServerName server) {
         return vm instanceof VmState.Present present
                 && present.vm().spec().isMirrored()
@@ -77,7 +80,6 @@ public final class UnreachablePairs {
                         .anyMatch(member -> member.server().equals(server));
     }
 
-    /** Whether neither server of the pair answers, as far as is known here. */
     public static boolean isUnreachable(Lockstep pair, ClusterView view) {
         return members(pair)
                 .allMatch(member ->

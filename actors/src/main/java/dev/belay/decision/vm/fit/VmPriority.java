@@ -22,21 +22,23 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Who goes first when room is short: a VM leaves a server's room to one of higher priority that
- * waits for room too, could be placed there, and would not fit beside it. It does so for a while
- * only; then it takes what there is, whatever keeps the other. A VM that runs is never stopped for
- * another one.
+ * Decides which VM is placed first when memory is short. If a server has memory for only one of two
+ * waiting VMs, the lower-priority VM yields until a timeout expires. A running VM is never stopped
+ * to free memory for another.
  */
 public final class VmPriority {
     /**
-     * This is longer than a lease is waited out, so that a VM whose server is being fenced still
-     * gets its room.
+     * How long a VM yields. This is longer than it takes to fence a failed server, so that memory
+     * stays available for that server's higher-priority VMs.
      */
     public static final Duration YIELD_TIMEOUT = Duration.ofSeconds(10);
 
     private VmPriority() {}
 
-    /** What the VM claims of the room that is left, if it waits for some or soon will. */
+    /**
+     * Returns the VM's claim on free memory. A VM has a claim if it needs a server now or soon
+     * will.
+     */
     public static Optional<MemoryClaim> memoryClaim(VmState state, Optional<DisarmPeriod> disarmPeriod) {
         return memoryClaim(state)
                 .map(claim ->
@@ -49,7 +51,10 @@ public final class VmPriority {
                                 : claim);
     }
 
-    /** A VM that may not move now claims room only on the server that it was on. */
+    /**
+     * Limits a claim to the VM's original server, which the VM cannot leave while automatic
+     * failover is disarmed (suspended by an operator).
+     */
     private static MemoryClaim restrictTo(ServerName server, MemoryClaim claim) {
         var placement = claim.placement();
         return new MemoryClaim(
@@ -64,10 +69,11 @@ public final class VmPriority {
     private static Optional<MemoryClaim> memoryClaim(VmState state) {
         return switch (state) {
             case Waiting s -> memoryClaim(s, refusingServers(s.refusals()));
-            // It may be refused and go elsewhere, so it claims room on every server that fits.
+            // The candidate may refuse, so the VM keeps its claim on every eligible server.
             case Placing s -> memoryClaim(s, refusingServers(s.refusals()));
             case FailingOver s -> memoryClaim(s, List.of(s.lostReplica().server()));
-            // One that was asked to leave its server was promised room elsewhere.
+            // The VM is stopping in order to restart on another server, so that memory must stay
+            // free.
             case VmState.Stopping s when s.restartElsewhere() -> memoryClaim(s, List.of(s.runRight().server()));
             case VmState.Absent _,
                     VmState.Stopped _,
@@ -103,7 +109,8 @@ public final class VmPriority {
     }
 
     /**
-     * A VM claims room only where the newest bytes of its disks are, as it can start nowhere else.
+     * Restricts the placement to the servers with up-to-date disks, because the VM can start
+     * nowhere else.
      */
     private static Placement effectivePlacement(Vm vm) {
         var placement = vm.spec().placement();
@@ -116,7 +123,7 @@ public final class VmPriority {
         return refusals.stream().filter(PlacementRefusal::reportedByServer).map(PlacementRefusal::server).toList();
     }
 
-    /** Why {@code neededMiB} of the server's room are not for this VM now. */
+    /** Returns a refusal if the needed memory must be left for a higher-priority VM. */
     public static Optional<PlacementRefusal> priorityRefusal(
             VmSpec spec, int neededMiB, ServerView server, ClusterView view) {
         return findVmToYieldTo(spec, neededMiB, server, view)
@@ -128,7 +135,9 @@ public final class VmPriority {
                                 false));
     }
 
-    /** How much of the server's room others wait for, whoever comes first. */
+    /**
+     * Returns how much of the server's memory other VMs are waiting for, regardless of priority.
+     */
     static int claimedMiB(VmSpec spec, ServerView server, ClusterView view) {
         return view.claims().stream()
                 .filter(claim -> !claim.vm().equals(spec.name()))
@@ -139,7 +148,10 @@ public final class VmPriority {
                 .sum();
     }
 
-    /** The VM for which {@code server}'s room is left, if it is not enough for both. */
+    /**
+     * Returns a higher-priority VM whose claim leaves less than {@code neededMiB} free on the
+     * server.
+     */
     private static Optional<VmName> findVmToYieldTo(
             VmSpec spec, int neededMiB, ServerView server, ClusterView view) {
         int freeMiB = server.freeMiB();

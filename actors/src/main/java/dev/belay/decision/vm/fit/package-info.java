@@ -1,6 +1,6 @@
 /**
- * Placement queries: which server can host a VM or its secondary, and which VMs should migrate.
- * They only read the cluster view and make no decisions.
+ * Placement queries, such as which server can host a VM and which VMs should migrate. The queries
+ * only read the cluster's state, and produce no events or actions.
  */
 @NullMarked
 package dev.belay.decision.vm.fit;

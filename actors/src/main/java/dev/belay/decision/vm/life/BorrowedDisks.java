@@ -22,26 +22,25 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A guest whose own disks failed goes on over those of its mirror, and follows them to its server.
+ * Keeps a guest running after its local disks fail. The guest borrows the disks of its mirror (the lender) over the network, and then migrates to the lender's server.
  *
  * <pre>
- *  Running, mirrored --DiskFailed (OwnDiskLeft)--> Running, borrowing <--RaiseFailed-- Copying --GuestSent--> GoingSolo there
- *                                                     |        |                          ^
- *                                                     |        +--that server has room----+
- *       it starts where the copy is <-- Stopping <----+-- the copy, or the way to it, is lost
+ *  Running, mirrored   --DiskFailed-------------> Running, borrowing
+ *  Running, borrowing  --lender has capacity----> Syncing
+ *  Running, borrowing  --lender or link lost----> Stopping, then restart on the lender's server
+ *  Syncing             --SyncFailed-------------> Running, borrowing
+ *  Syncing             --GuestSent--------------> GoingSolo on the lender's server
  * </pre>
  *
- * <p>Invariants: the write that failed is acknowledged only after the journal has outdated the
- * disks that miss it (safety.md 2), and the copy that lends is never outdated. A guest that was
- * sent never goes on where it was, whatever becomes of it (24).
+ * <p>Invariants: a failed write is acknowledged only after the journal has marked the disks that missed it as outdated (safety.md 2), and the lender's copy is never marked outdated. Once a guest has been sent, it never resumes on the source (safety.md 24).
  */
 final class BorrowedDisks {
     private BorrowedDisks() {}
 
     /**
-     * The VM uses something on its server that is sick, and its mirror's server is better off: it
-     * follows its disks there before it has to. It leaves its own disks, which still work, only
-     * once that server keeps memory for it.
+     * Starts a preemptive migration if the VM uses an unhealthy component and the mirror's server
+     * is healthier. The local disks still work, so the VM keeps using them until the mirror's
+     * server has reserved memory.
      */
     static Optional<Decision<VmEvent, VmAction>> tryLeaveUnhealthyServer(
             VmDecisionBuilder builder, Running state, RunRight mirror, boolean isRetry) {
@@ -114,7 +113,8 @@ final class BorrowedDisks {
     }
 
     /**
-     * Leaves the VM's own disks for those of its mirror; empty if it cannot, and is to start anew.
+     * Switches the guest to its mirror's disks. Returns empty if that is impossible, in which case
+     * the VM must restart.
      */
     static Optional<Decision<VmEvent, VmAction>> tryBorrow(
             VmDecisionBuilder builder, RunRight primary, RunRight mirror, String reason) {
@@ -122,7 +122,7 @@ final class BorrowedDisks {
         if (!ServerEligibility.isIncarnationLive(context.view(), primary) || !ServerEligibility.isIncarnationLive(context.view(), mirror)) {
             return Optional.empty();
         }
-        // The server that says so now says it again.
+        // Ignoring the report is safe, because the server repeats it.
         if (!ServerEligibility.canReceiveRunRight(context.view(), primary)
                 || !ServerEligibility.canReceiveRunRight(context.view(), mirror)) {
             return Optional.of(VmDecisionBuilder.ignored("one of the two servers may be down"));
@@ -134,8 +134,7 @@ final class BorrowedDisks {
     }
 
     /**
-     * What an input means for a VM that borrows disks; empty if it means the same as for any that
-     * runs.
+     * Handles an input while the VM borrows disks. Returns empty to fall back to {@link VmRunning}.
      */
     static Optional<Decision<VmEvent, VmAction>> whenRunning(
             Running state, RunRight lender, VmDecisionContext context, VmInput input) {
@@ -147,7 +146,7 @@ final class BorrowedDisks {
             case VmInput.PeerLost(var claimant, var peer, var reason)
                     when claimant.equals(state.runRight()) && peer.equals(lender) ->
                     Optional.of(restartAfterMirrorLoss(new VmDecisionBuilder(context, state), state.runRight(), lender, reason).build());
-            // That try was given up, and nothing of it runs any more.
+            // The migration was aborted after the guest was sent, so neither side can resume it.
             case VmInput.GuestSent(var primary, var target)
                     when primary.equals(state.runRight()) && target.equals(lender) ->
                     Optional.of(
@@ -159,7 +158,8 @@ final class BorrowedDisks {
                                     .build());
             case VmInput.PeerLost _, VmInput.SyncCompleted _ ->
                     Optional.of(VmDecisionBuilder.ignored("running on the disks of " + lender));
-            // The disks answer again, or are lost; nothing else helps the guest.
+            // There is no other copy, so the guest must wait until the lender's disks respond again
+            // or are declared lost.
             case VmInput.ReplicaHung(var runRight, _) when runRight.equals(lender) ->
                     Optional.of(VmDecisionBuilder.ignored("there is no other disk copy"));
             case VmInput.Tick _ when state.vm().secondarySearch().failures() == 0 ->
@@ -184,14 +184,17 @@ final class BorrowedDisks {
                 true);
     }
 
-    /** The VM leaves its own disk for a dead uplink, too. */
+    /**
+     * Describes why the VM is leaving its server. The cause need not be a disk, because a failed
+     * uplink also leads to borrowing.
+     */
     private static String departureReason(VmDecisionBuilder builder, RunRight runRight) {
         return builder.context().view().worstUnhealthyComponent(runRight.server(), builder.vm().spec()).isPresent()
                 ? EvacuationPolicy.departureReason(builder.vm(), runRight, builder.context().view())
                 : "the VM stopped using its disk copy on server %s".formatted(runRight.server());
     }
 
-    // ---- to the server that has its disks
+    // --- Migration to the lender's server ---
 
     private static VmDecisionBuilder migrateToLender(VmDecisionBuilder builder, Running state, RunRight lender) {
         var refusal = migrationRefusal(state, lender, builder.context());
@@ -235,7 +238,7 @@ final class BorrowedDisks {
                             && VmPairing.shouldRecordProgress(state, stage, percent) ->
                     builder.add(new VmEvent.SyncProgressed(context.at(), lender, stage, percent))
                             .build();
-            // Its server may be back in a moment, and the first one says so again.
+            // The lender's server may recover shortly, and the primary repeats this report.
             case VmInput.GuestSent _
                     when ServerEligibility.isIncarnationLive(context.view(), lender)
                             && !ServerEligibility.canGoSolo(context.view(), lender) ->
@@ -243,7 +246,7 @@ final class BorrowedDisks {
             case VmInput.GuestSent(var primary, var target)
                     when primary.equals(state.primary()) && target.equals(lender) ->
                     onGuestSent(builder, state, lender).build();
-            // The primary does not know yet that it has left its own disks.
+            // The primary has not yet received the command to borrow the disks.
             case VmInput.SyncCompleted(var primary, var secondary, _)
                     when primary.equals(state.primary()) && secondary.equals(lender) ->
                     VmDecisionBuilder.actionOnly(new VmAction.BorrowDisks(primary, lender));
@@ -273,7 +276,7 @@ final class BorrowedDisks {
         return VmSolo.goSolo(builder, lender, state.primary(), departureReason(builder, state.primary()));
     }
 
-    /** The guest runs on, over the same disks. */
+    /** Aborts the migration. The guest keeps running on the borrowed disks. */
     static VmDecisionBuilder abortMigration(VmDecisionBuilder builder, Syncing state, String reason) {
         var lender = state.secondary();
         return builder.add(new VmEvent.PairAborted(builder.context().at(), state.primary(), lender, reason, true))
@@ -287,7 +290,10 @@ final class BorrowedDisks {
                                 state.vm().diskHistory()));
     }
 
-    /** What happens to the VM itself comes first. */
+    /**
+     * Handles the input as if no migration were in progress, and aborts the migration if the input
+     * has an effect.
+     */
     private static Decision<VmEvent, VmAction> handleAsRunning(Syncing state, VmDecisionContext context, VmInput input) {
         var decision = VmRunning.whenRunning(new Running(state.vm(), state.primary()), context, input);
         if (!(decision instanceof Accepted<VmEvent, VmAction> accepted)) {
@@ -298,7 +304,6 @@ final class BorrowedDisks {
         return builder.build();
     }
 
-    /** What a VM that borrows disks still waits for. */
     static List<VmAction> pendingActions(Vm vm, RunRight runRight) {
         return vm.diskLender()
                 .map(lender ->

@@ -16,8 +16,9 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Grows mirrored disks while the VM runs. The size is stored first, so that any later start applies
- * it. The VM then gives up its second copy, grows alone, and gets a new one (safety.md 30).
+ * Grows mirrored disks while the VM runs. The new size is stored first, so that any later start
+ * applies it. The VM then drops the disk copy on its second server, grows its local disks and syncs
+ * a new copy (safety.md 30).
  */
 public final class DiskGrowth {
     private DiskGrowth() {}
@@ -26,7 +27,7 @@ public final class DiskGrowth {
         return !current.disks().equals(requested.disks()) && isSameOrLarger(current, requested);
     }
 
-    /** Why the VM must not give up its second copy now. */
+    /** Returns why the disks cannot grow now. Growing them requires dropping the second copy. */
     static Optional<String> rejectionReason(VmState.Present state, ClusterView view) {
         if (state instanceof VmState.Syncing) {
             return Optional.of("it is syncing or migrating");
@@ -42,7 +43,10 @@ public final class DiskGrowth {
         return Optional.of("its server's storage is failing or full").filter(_ -> isStorageFailing);
     }
 
-    /** Whether the disks are the same, except for sizes that can grow in a running VM. */
+    /**
+     * Returns whether the disks are unchanged, apart from size increases that can be applied while
+     * the VM runs.
+     */
     static boolean isSameOrLarger(VmSpec current, VmSpec requested) {
         return current.disks().size() == requested.disks().size()
                 && IntStream.range(0, current.disks().size())

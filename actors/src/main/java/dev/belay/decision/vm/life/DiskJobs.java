@@ -11,8 +11,9 @@ import dev.belay.decision.vm.state.VmState;
 import java.util.List;
 
 /**
- * Records the jobs that {@link DiskJobConflicts} makes changes wait for. A job is recorded after it has
- * begun, and its server is asked until it is over, so no crash can leave a VM held.
+ * Tracks running disk jobs, such as backups, because planned changes must wait for them (see {@link
+ * DiskJobConflicts}). A job is recorded only after it has begun, and its server is polled until the
+ * job ends. A crashed job therefore cannot block a VM permanently.
  */
 final class DiskJobs {
     private DiskJobs() {}
@@ -38,7 +39,10 @@ final class DiskJobs {
         return DiskJobConflicts.mustDeferChanges(builder.state(), builder.context().view());
     }
 
-    /** Whether a stop was accepted but not begun. Lockstep resumes such a stop by itself. */
+    /**
+     * Returns whether a stop request was accepted but has not been carried out yet. The {@code
+     * Lockstep} state is excluded, because {@link VmSolo} carries out deferred stops in that state.
+     */
     static boolean isStopDeferred(VmState.Present state) {
         return !state.vm().shouldRun()
                 && (state instanceof VmState.Running

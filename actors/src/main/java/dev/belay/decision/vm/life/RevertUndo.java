@@ -10,7 +10,10 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import java.util.Optional;
 
-/** Swaps a stopped VM's disks for those that a revert replaced (safety.md 29). */
+/**
+ * Restores the disks that a stopped VM had before it was reverted to a backup or snapshot
+ * (safety.md 29).
+ */
 final class RevertUndo {
     private RevertUndo() {}
 

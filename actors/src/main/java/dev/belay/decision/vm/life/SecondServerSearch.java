@@ -16,11 +16,17 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
-/** How a VM that runs on one server looks for a second one. */
+/**
+ * Finds a second server for a running VM, to serve as its lockstep secondary, disk mirror or
+ * migration target.
+ */
 final class SecondServerSearch {
     private SecondServerSearch() {}
 
-    /** The next step towards a second server of a VM that runs on one. */
+    /**
+     * Starts a search if the VM needs a second server. If earlier attempts failed, the search is
+     * scheduled with a delay.
+     */
     static VmDecisionBuilder advance(VmDecisionBuilder builder) {
         if (!(builder.state() instanceof Running running) || !shouldSearch(builder, running.runRight())) {
             return builder;
@@ -40,8 +46,8 @@ final class SecondServerSearch {
     }
 
     /**
-     * Looks again after a pause. Servers that failed the last time are tried only if no other one
-     * is left.
+     * Searches again once the retry delay has elapsed. Servers that refused last time are tried
+     * only if no other candidate exists.
      */
     static VmDecisionBuilder retry(VmDecisionBuilder builder, RunRight runRight) {
         if (!shouldSearch(builder, runRight)) {
@@ -58,8 +64,8 @@ final class SecondServerSearch {
     }
 
     /**
-     * What the second server is to be for. If none looks able to run the VM in lockstep, one that
-     * keeps a copy of its disks is better than none.
+     * Chooses the second server's role, falling back to a disk mirror if no server is eligible for
+     * lockstep.
      */
     private static PairPurpose choosePurpose(VmDecisionBuilder builder, RunRight runRight, List<PlacementRefusal> priorRefusals) {
         var vm = builder.vm();
@@ -74,7 +80,8 @@ final class SecondServerSearch {
                 vm.needsLockstep()
                         && vm.assumingLevel(ProtectionLevel.RESTART).needsMirror()
                         && !PairEligibility.hasCandidate(vm, PairPurpose.LOCKSTEP, runRight, view)
-                        // A server that came just now has not told yet what it can do.
+                        // Do not fall back to a server that has not reported its QEMU version yet.
+                        // It has just joined and may still qualify for lockstep.
                         && PairEligibility.candidates(vm, PairPurpose.MIRROR, view, runRight, priorRefusals)
                                 .anyMatch(server -> server.qemu().isPresent());
         return shouldFallBackToMirror ? PairPurpose.MIRROR : vm.pairPurpose();
@@ -111,14 +118,11 @@ final class SecondServerSearch {
         return new VmAction.ScheduleBackOffEnd(retryDelay(vm), vm.epoch());
     }
 
-    /**
-     * The first pauses are short, as clients notice the next failure while there is no second copy.
-     */
+    /** The first delays are short, because the VM is unprotected while it has no second copy. */
     private static Duration retryDelay(Vm vm) {
         return Duration.ofSeconds(1L << Math.clamp(vm.secondarySearch().failures() - 2, 0, 4));
     }
 
-    /** What a VM that runs on one server and should run on two waits for. */
     static List<VmAction> pendingActions(Vm vm) {
         boolean isBackingOff =
                 vm.secondarySearch().failures() > 0 || !ServerEligibility.reportedRefusals(vm.secondarySearch().refusals()).isEmpty();

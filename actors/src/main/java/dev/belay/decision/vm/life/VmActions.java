@@ -4,7 +4,7 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.model.RunRight;
 
-/** Actions that several decisions lead to. */
+/** Factory methods for commonly used {@link VmAction}s. */
 final class VmActions {
     private VmActions() {}
 

@@ -26,8 +26,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * A new specification for a VM that exists. What its guest sees changes only while nothing of it
- * runs, or can begin to; only ISOs and the sizes of mirrored disks may change at other times.
+ * Handles a request to change an existing VM's spec. Settings that are visible to the guest cannot
+ * change while the VM is running or starting. The exceptions are ISOs and the sizes of mirrored
+ * disks.
  */
 final class VmChanges {
     private VmChanges() {}
@@ -63,7 +64,10 @@ final class VmChanges {
         };
     }
 
-    /** Whether the specification would no longer match an adopted VM's definition. */
+    /**
+     * Returns whether the requested spec would no longer match the domain definition of an adopted
+     * (libvirt-launched) VM.
+     */
     private static boolean bypassesLibvirt(VmSpec current, VmSpec requested) {
         if (current.adopted().isEmpty() || !current.adopted().equals(requested.adopted())) {
             return current.adopted().isPresent() != requested.adopted().isPresent();
@@ -146,7 +150,10 @@ final class VmChanges {
                 : VmLevels.changeLevel((Present) builder.state(), builder, requested.level());
     }
 
-    /** Two copies of a guest would read different things for a moment, or for ever. */
+    /**
+     * Returns an error message template if the guest exists on two servers. The two copies would
+     * read different data after an ISO change.
+     */
     private static Optional<String> isoChangeRejection(Present state) {
         if (state instanceof Syncing s && s.purpose() == PairPurpose.MIGRATION) {
             return Optional.of("VM '%s' is being live-migrated. Try again in a moment");
@@ -160,7 +167,10 @@ final class VmChanges {
                 : Optional.empty();
     }
 
-    /** What differs that a guest sees, or that the servers were told when it started. */
+    /**
+     * Returns the names of the changed settings that need a restart. Such a setting is either
+     * visible to the guest or sent to the server only when the VM starts.
+     */
     private static List<String> changesRequiringRestart(VmSpec current, VmSpec requested) {
         var fields = new ArrayList<String>();
         addUnlessEqual(fields, "memory", current.memoryMiB() == requested.memoryMiB());

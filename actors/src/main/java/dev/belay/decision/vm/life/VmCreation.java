@@ -19,7 +19,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** How a VM comes to be, with disks of its own or with those of an earlier one. */
+/** Handles requests to create a VM, either with new disks or with the disks of an earlier VM. */
 final class VmCreation {
     private VmCreation() {}
 
@@ -92,7 +92,6 @@ final class VmCreation {
                         candidates.stream().map(VmCreation::describe).collect(Collectors.joining("; ")));
     }
 
-    /** Tells whose the disks are, which they are, and where. */
     private static String describe(OrphanedDisks orphaned) {
         return "%s (%s on %s)"
                 .formatted(

@@ -16,8 +16,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A decision under construction: each event is applied as it is added, so that the next rule sees
- * its effect.
+ * Collects the events and actions of a decision. Each event is applied as it is added, so that
+ * subsequent rules see the updated state.
  */
 final class VmDecisionBuilder {
     private final VmDecisionContext context;
@@ -53,14 +53,13 @@ final class VmDecisionBuilder {
         return this;
     }
 
-    /** Goes on with what another decision brings about. */
     VmDecisionBuilder addAll(Accepted<VmEvent, VmAction> decision) {
         decision.events().forEach(this::add);
         decision.actions().forEach(this::addAction);
         return this;
     }
 
-    /** Adds a line to the report of the failover that goes on, if one does. */
+    /** Adds a step to the failover report, if a failover is in progress. */
     VmDecisionBuilder addReportStep(String description) {
         return addReportSteps(List.of(new Step(context.at(), context.node(), description, -1)));
     }
@@ -85,7 +84,7 @@ final class VmDecisionBuilder {
         return new Ignored<>(reason);
     }
 
-    /** Late or repeated news: the state says what is waited for, and this is not it. */
+    /** Ignores a stale or duplicate input that the current state is not waiting for. */
     static Decision<VmEvent, VmAction> ignoredInput(String activity, VmInput input) {
         return new Ignored<>(
                 WireNames.of(input.getClass()) + " has no effect while " + activity);

@@ -6,11 +6,10 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * What a decision knows beside the state of its VM.
- *
- * @param at wall time, stored for people and never computed with
- * @param node the deciding node
- * @param timedSteps what the entity has timed of its own work, for the report of a failover
+ * The information that is needed for a decision, in addition to the VM's state.
+ * @param at the wall-clock time, which is stored for display and never affects a decision
+ * @param node the name of the deciding node
+ * @param timedSteps how long the VM's actor took for its own steps; included in the failover report
  */
 public record VmDecisionContext(Instant at, String node, ClusterView view, List<Failover.Step> timedSteps) {
     public VmDecisionContext {

@@ -14,20 +14,18 @@ import dev.belay.model.RunRight;
 import java.util.List;
 import java.util.Optional;
 
-/** What a VM's guest does by itself: that it switches itself off, or gets into trouble. */
+/** Handles changes that originate in the guest: powering off, and health problems. */
 final class VmGuest {
     private VmGuest() {}
 
-    /**
-     * A shutdown from inside the guest counts as the user's wish if the VM's specification says so.
-     */
+    /** Treats a shutdown from inside the guest as a stop request, if the VM's spec says so. */
     static VmDecisionBuilder applyPowerOffPolicy(VmDecisionBuilder builder, RunRight runRight) {
         return builder.vm().shouldRun() && builder.vm().spec().shutdown().onPowerOff() == OnPowerOff.STOP
                 ? builder.add(new VmEvent.GuestPoweredOff(builder.context().at(), runRight))
                 : builder;
     }
 
-    /** The guest has switched itself off, but its QEMU is still there, and is ended, too. */
+    /** Terminates a QEMU process that is still running after its guest powered off. */
     static VmDecisionBuilder terminateAfterPowerOff(VmDecisionBuilder builder, RunRight runRight) {
         return applyPowerOffPolicy(builder, runRight)
                 .add(
@@ -52,7 +50,7 @@ final class VmGuest {
                 .build();
     }
 
-    /** Asks whether the guest is well again, as long as it is not. */
+    /** Polls the guest's health for as long as it has a problem. */
     static List<VmAction> pendingActions(Present state) {
         return state.vm().problem().isPresent()
                         && !RunRights.isDownOrFailingOver(state)

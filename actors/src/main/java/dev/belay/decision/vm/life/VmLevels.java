@@ -19,19 +19,22 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** What a VM's level asks of it, and what a change of the level does. */
+/**
+ * Checks the requirements of each {@link ProtectionLevel}, and handles level changes. Level SYSTEM
+ * runs the VM on two servers in lockstep.
+ */
 public final class VmLevels {
-    /** Lockstep was tried with so many processors, disks and network cards at most. */
+    /** The highest number of CPUs, disks or NICs that lockstep has been tested with. */
     private static final int MAX_TESTED_DEVICES = 2;
 
     private VmLevels() {}
 
-    /** Why no server could ever run a VM of this spec at its level. */
+    /** Returns why no server could ever run this spec at its level. */
     public static Optional<String> unsupportedReason(VmSpec spec) {
         return validate(spec, spec.level()).map(Rejected::message);
     }
 
-    /** Why a VM of this spec cannot have the level; it holds of every server. */
+    /** Returns a rejection if the spec is incompatible with the level, regardless of the server. */
     static Optional<Rejected<VmEvent, VmAction>> validate(VmSpec spec, ProtectionLevel level) {
         if (level != ProtectionLevel.RESTART && spec.runsOnXen()) {
             return reject(
@@ -92,7 +95,10 @@ public final class VmLevels {
         return Optional.empty();
     }
 
-    /** Tells why clients cannot reach the VM at its level (safety.md 23). */
+    /**
+     * Returns a warning if the VM has only IPv6 addresses, because lockstep drops IPv6 traffic by
+     * default (safety.md 23).
+     */
     public static Optional<String> ipv6OnlyWarning(VmSpec spec) {
         if (spec.level() != ProtectionLevel.SYSTEM
                 || spec.nics().stream().anyMatch(nic -> nic.ipv6() == Ipv6.HELD)
@@ -105,7 +111,7 @@ public final class VmLevels {
                         .formatted(spec.address().orElse("its address"), spec.name()));
     }
 
-    /** Tells what nobody has seen work at the VM's level, though nothing speaks against it. */
+    /** Returns a warning if the configuration is allowed in lockstep but has not been tested. */
     public static Optional<String> untestedWarning(VmSpec spec) {
         if (spec.level() != ProtectionLevel.SYSTEM) {
             return Optional.empty();

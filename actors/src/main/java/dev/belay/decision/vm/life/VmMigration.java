@@ -23,8 +23,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * How a VM goes to a server that its user names. The wish is stored, and from then on the VM leaves
- * its server as if that were to be empty ({@link EvacuationPolicy}), for that one place only.
+ * Handles a user's request to migrate a VM to a specific server. Once the request is stored, the VM
+ * leaves its server as in an evacuation (see {@link EvacuationPolicy}), except that only the
+ * requested server is eligible as the target.
  */
 final class VmMigration {
     private VmMigration() {}
@@ -92,14 +93,16 @@ final class VmMigration {
     }
 
     /**
-     * Whether a VM has tried often enough, or the server that was named cannot take it any more:
-     * until the wish ends, no other server gets a copy of its memory.
+     * Returns whether the migration has failed too often or its target is no longer eligible. Such
+     * a request must be canceled, because it prevents any other server from becoming the VM's
+     * secondary or migration target.
      */
     static boolean shouldCancel(Running state, VmDecisionContext context) {
         return state.vm().migrationTarget()
                 .filter(to ->
                         state.vm().secondarySearch().failures() >= EvacuationPolicy.MAX_MIGRATION_ATTEMPTS
-                                // Its earlier copy there is gone in a moment.
+                                // A replica that is still terminating on the target is only a
+                                // temporary obstacle.
                                 || (state.vm().terminatingReplicas().stream().noneMatch(replica -> replica.server().equals(to))
                                         && migrationObstacle(state, state.runRight(), context, to).isPresent()))
                 .isPresent();

@@ -18,19 +18,19 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A VM on one server of whose mirrored disks another one keeps a copy. {@link VmPairing} tells how it
- * comes to that, {@link BorrowedDisks} what becomes of it when its own disks fail.
+ * Handles a VM that runs on one server while a mirror on another server keeps a synchronous copy of its disks. {@link VmPairing} sets up the mirror, and {@link BorrowedDisks} takes over when the local disks fail. Mirroring ends in one of these ways:
  *
  * <pre>
- *  Running, mirrored --the copy misses a write, or is not wanted--> GoingSolo --SoloDone--> Running
- *      |                   (SoloGranted: it is outdated from here on)
- *      +--its own disks miss one (OwnDiskLeft: these are outdated)--> Running over the copy
- *      +--the VM ends (MirrorEnded: both copies are the newest)--> as ever
- *      +--its server is lost--> FailingOver, mirrored --the copy ended, or the proof came (MirrorEnded)--> as ever
+ *  Cause                                 Event               Up-to-date copy  Next state
+ *  mirror misses a write or is unwanted  SoloGranted         local            GoingSolo, then Running
+ *  local disks miss a write              LocalDisksOutdated  mirror           Running on the mirror's disks
+ *  VM terminates                         MirrorEnded         both             as without a mirror
+ *  VM's server is lost                   MirrorEnded         both             FailingOver
  * </pre>
  *
- * <p>Invariant: a write that a copy misses is acknowledged only after the journal has outdated that
- * copy (safety.md 2). Only the one that runs the guest is believed about that (7).
+ * <p>In the last case, the event is stored once the mirror has terminated or the lost server is confirmed to be fenced.
+ *
+ * <p>Invariant: if a copy misses a write, the journal marks that copy as outdated before the write is acknowledged (safety.md 2). Only the server that runs the guest is trusted to report a missed write (safety.md 7).
  */
 final class VmMirror {
     private VmMirror() {}
@@ -44,7 +44,10 @@ final class VmMirror {
         return new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, mirror.epoch());
     }
 
-    /** What an input means for the mirror; empty if it means nothing for it, or there is none. */
+    /**
+     * Handles an input that concerns the mirror. Returns empty for other inputs, or if the VM has
+     * no mirror.
+     */
     static Optional<Decision<VmEvent, VmAction>> whenMirrored(
             Running state, VmDecisionContext context, VmInput input) {
         return state.vm().diskLender().isPresent()
@@ -69,7 +72,8 @@ final class VmMirror {
         return switch (input) {
             case VmInput.PeerLost(var claimant, var peer, var reason)
                     when claimant.equals(state.runRight()) && peer.equals(mirror) ->
-                    // The journal would refuse it for a lost server, whose entity tells the loss.
+                    // The journal would reject SoloGranted for a lost server. The loss arrives
+                    // separately, as ServerLost.
                     Optional.of(
                             ServerEligibility.canReceiveRunRight(context.view(), claimant)
                                     ? dropMirror(builder, state.runRight(), reason).build()
@@ -82,7 +86,8 @@ final class VmMirror {
                     when runRight.equals(state.runRight()) && PairEligibility.areAllDisksMirrored(state.vm()) ->
                     BorrowedDisks.tryBorrow(
                             builder, state.runRight(), mirror, "disk %s failed: %s".formatted(disk, reason));
-            // The guest waits, and may go on when its disk answers again: no reason to reboot.
+            // A stall never causes a restart, because the guest can continue when its disk responds
+            // again.
             case VmInput.DiskStalled(var runRight, var reason) when runRight.equals(state.runRight()) ->
                     Optional.of(
                             Optional.of(state.vm())
@@ -97,7 +102,8 @@ final class VmMirror {
                     Optional.of(VmDecisionBuilder.ignored("mirror already recorded"));
             case VmInput.Stabilized(var epoch)
                     when epoch.equals(mirror.epoch()) && state.vm().secondarySearch().failures() > 0 ->
-                    // A mirror does not mend what kept the VM from leaving this server.
+                    // A stable mirror must not reset the count of failed attempts to leave this
+                    // server.
                     Optional.of(
                             EvacuationPolicy.shouldLeave(state.vm(), state.runRight().server(), context.view())
                                     ? VmDecisionBuilder.actionOnly(scheduleStabilized(mirror))
@@ -118,20 +124,20 @@ final class VmMirror {
     }
 
     /**
-     * Gives the mirror up, unless the server that runs the guest cannot be told. That one may be
-     * lost in a moment, and the copy, which has all that was acknowledged, would be outdated for
-     * nothing. Whatever speaks against the mirror is heard or seen again.
+     * Drops the mirror, unless the primary's server is unreachable. If that server then fails, the
+     * VM needs the mirror, which has every acknowledged write. Doing nothing is safe, because the
+     * reason for dropping the mirror will be reported or detected again.
      */
     static VmDecisionBuilder dropMirrorIfSafe(VmDecisionBuilder builder, Running state, String reason) {
-        // The last copy is never outdated.
+        // The only up-to-date copy must never be marked outdated.
         return ServerEligibility.canGoSolo(builder.context().view(), state.runRight()) && state.vm().diskLender().isEmpty()
                 ? dropMirror(builder, state.runRight(), reason)
                 : builder;
     }
 
     /**
-     * A VM that is to run on two servers keeps its mirror until a server can take a second copy of
-     * it, as that is better than nothing.
+     * Drops the mirror of a VM that needs lockstep, but only once a server is eligible as its
+     * secondary.
      */
     static VmDecisionBuilder replaceWithLockstep(VmDecisionBuilder builder, Running state) {
         if (PairEligibility.hasCandidate(builder.vm(), PairPurpose.LOCKSTEP, state.runRight(), builder.context().view())) {
@@ -142,7 +148,7 @@ final class VmMirror {
         return builder;
     }
 
-    /** The guest goes on without the mirror, which is outdated from here on. */
+    /** Marks the mirror as outdated and lets the guest continue without it. */
     private static VmDecisionBuilder dropMirror(VmDecisionBuilder builder, RunRight primary, String reason) {
         return builder.vm()
                 .mirror()
@@ -153,7 +159,7 @@ final class VmMirror {
                 .orElse(builder);
     }
 
-    /** What keeps the copy may end while the VM still waits for the proof about its own server. */
+    /** Records the mirror's termination while the VM's lost server is still being fenced. */
     static Optional<Decision<VmEvent, VmAction>> whenFailingOver(
             VmState.FailingOver state, VmDecisionContext context, VmInput input) {
         return state.vm().mirror()
@@ -171,8 +177,8 @@ final class VmMirror {
     }
 
     /**
-     * What keeps the copy is told to end until it has. Otherwise it would be left behind when the
-     * VM starts elsewhere, or not again.
+     * Repeats the stop command until the mirror has terminated. Otherwise the mirror would be left
+     * running if the VM starts elsewhere or stays stopped.
      */
     static List<VmAction> pendingStopActions(Vm vm) {
         return vm.mirror()

@@ -21,33 +21,31 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * How a VM that runs on one server comes to run on two.
+ * Pairs a running VM (the primary) with a second server. The replica on that server is called the secondary here, whether it serves as a lockstep peer, a disk mirror or a migration target.
  *
  * <pre>
- *  Running --a server fits--> Pairing --Reserved--> Copying --LockstepSeen--> Lockstep, Running with
- *   ^  ^                        |    (PairGranted)   | | (LockstepReached)    a mirror, or GoingSolo
- *   |  |                        |                    | |                      elsewhere (migrated)
- *   |  +---ReservationRefused---+                    | |
- *   +---- RaiseFailed (PairEnded) -------------------+ +-- PairEnded --> GoingSolo
+ *  Running --eligible server found--> Pairing
+ *  Pairing --ReservationRefused-----> Pairing with another server, or Running
+ *  Pairing --Reserved---------------> Syncing
+ *  Syncing --SyncConfirmed----------> Lockstep, Running with a mirror, or GoingSolo on the target
+ *  Syncing --SyncFailed-------------> Running
+ *  Syncing --otherwise aborted------> GoingSolo on the primary
  * </pre>
  *
- * <p>Invariants: a secondary is worth nothing before lockstep is stored; whatever happens to one of
- * the two before that, the primary goes on or the VM starts anew from its disk. Lockstep is stored
- * at the word of both their servers: the secondary's is asked for when the primary's has come, so
- * its answer says both (safety.md 22).
+ * <p>Invariants: a secondary is unusable until the journal records the completed sync. If either replica fails before then, the primary continues, or the VM restarts from the primary's disks. Completion is recorded only after both servers confirm it. The secondary is asked only after the primary has reported completion, so the secondary's reply implies both confirmations (safety.md 22).
  */
 final class VmPairing {
     private static final int MIN_PROGRESS_STEP_PERCENT = 10;
 
     /**
-     * Within this time the secondary's server must have seen lockstep. It looks many times a
-     * second, and the primary runs in lockstep meanwhile.
+     * How long to wait for the secondary to confirm the sync. The timeout is short because its
+     * server checks many times per second, and the primary is already in lockstep during the wait.
      */
     private static final Duration CONFIRMATION_TIMEOUT = Duration.ofSeconds(10);
 
     private VmPairing() {}
 
-    // ---- asking a second server
+    // --- Reserving a second server ---
 
     static Decision<VmEvent, VmAction> whenPairing(Pairing state, VmDecisionContext context, VmInput input) {
         return state.vm().mirror()
@@ -84,9 +82,9 @@ final class VmPairing {
         };
     }
 
-    /** Tells the secondary's server to prepare its half. */
     static VmAction prepareSecondary(Syncing state) {
-        // At level SYSTEM it lets out only what lockstep has compared.
+        // A replica at level SYSTEM sends only network output that lockstep has compared. Mirrors
+        // and migration targets therefore use level RESTART.
         var level = state.purpose() == PairPurpose.LOCKSTEP ? ProtectionLevel.SYSTEM : ProtectionLevel.RESTART;
         return new VmAction.PrepareSecondary(
                 state.secondary(),
@@ -105,8 +103,8 @@ final class VmPairing {
     }
 
     /**
-     * What happens to the VM itself comes first. If it looks for no second server any more, the
-     * memory that one was asked for is given back.
+     * Delegates the input to {@link VmRunning}. If the resulting decision ends the pairing, the
+     * reservation on the candidate is released.
      */
     static Decision<VmEvent, VmAction> handleAsRunning(Pairing state, VmDecisionContext context, VmInput input) {
         var decision = VmRunning.whenRunning(new Running(state.vm(), state.runRight()), context, input);
@@ -121,7 +119,7 @@ final class VmPairing {
         return builder.build();
     }
 
-    // ---- on the way into lockstep
+    // --- Syncing ---
 
     static Decision<VmEvent, VmAction> whenSyncing(Syncing state, VmDecisionContext context, VmInput input) {
         return state.vm().diskLender()
@@ -146,7 +144,8 @@ final class VmPairing {
                             .addAction(new VmAction.AwaitSync(secondary, primary))
                             .addAction(new VmAction.ScheduleSyncTimeout(CONFIRMATION_TIMEOUT, secondary.epoch()))
                             .build();
-            // The journal would refuse it; the loss is told by the server's entity.
+            // The journal would refuse to record the completed sync for a lost server. The loss
+            // arrives separately, as ServerLost.
             case VmInput.SyncConfirmed(var primary, var secondary)
                     when isCurrentPair(state, primary, secondary)
                             && !(ServerEligibility.canReceiveRunRight(context.view(), primary)
@@ -163,8 +162,8 @@ final class VmPairing {
                                             .formatted(CONFIRMATION_TIMEOUT.toSeconds()),
                                     false)
                             .build();
-            // What was kept may have been for less: a mirror needs no memory, a raise to SYSTEM
-            // does.
+            // A reservation can be refused even now, because the earlier reservation may have been
+            // smaller: a mirror needs no memory, but a lockstep secondary does.
             case VmInput.ReservationRefused(var server, var epoch, var reason)
                     when server.equals(state.secondary().server())
                             && epoch.equals(state.secondary().epoch()) ->
@@ -214,9 +213,8 @@ final class VmPairing {
     }
 
     /**
-     * Whether the copy is not wanted any more. A mirror was better than nothing until a server
-     * could take a second copy in lockstep; and the VM need not leave a server that is in use
-     * again.
+     * Returns whether the sync no longer suits the VM, for example because a fallback mirror can
+     * now be replaced by lockstep, or the source of a migration is back in service.
      */
     private static boolean isSyncObsolete(Syncing state, ClusterView view) {
         var vm = state.vm();
@@ -235,8 +233,9 @@ final class VmPairing {
     }
 
     /**
-     * Whether this progress is worth a place in the journal. The end of a stage is not, as the next
-     * one begins then; nor is the last stage, in which the guest is paused and its clients wait.
+     * Returns whether the progress is worth a journal entry. The end of a stage is skipped, because
+     * the next stage begins immediately. Progress within the {@code LOCKSTEP} stage is skipped,
+     * because the guest is paused and its clients are waiting.
      */
     static boolean shouldRecordProgress(Syncing state, SyncStage stage, int percent) {
         return (stage.compareTo(state.stage()) > 0 && stage.purpose() == state.purpose())
@@ -262,8 +261,9 @@ final class VmPairing {
     }
 
     /**
-     * The other server has all of the VM, which is paused on both. Which of them goes on the
-     * journal says from here on (safety.md 24).
+     * Decides which side resumes, now that the target has the complete VM and the guest is paused
+     * on both servers. Neither side resumes until the journal has stored this decision (safety.md
+     * 24).
      */
     private static VmDecisionBuilder completeMigration(VmDecisionBuilder builder, Syncing state) {
         if (!ServerEligibility.canGoSolo(builder.context().view(), state.secondary())) {
@@ -275,8 +275,9 @@ final class VmPairing {
     }
 
     /**
-     * Tells both halves that they are in lockstep. Each may live by the other one from the moment
-     * that it hears so.
+     * Returns the status checks that also notify both replicas that lockstep is committed. From
+     * then on, a replica can outlast its server's lease for as long as its peer reports that
+     * lockstep is intact.
      */
     static List<VmAction> lockstepChecks(RunRight primary, RunRight secondary) {
         return List.of(
@@ -285,9 +286,9 @@ final class VmPairing {
     }
 
     /**
-     * Ends the secondary.
-     *
-     * @param skipSolo the primary need not be told
+     * Aborts the sync and terminates the secondary.
+     * @param skipSolo true to omit the {@code GoSolo} command, because the primary is already
+     * standalone or is also being terminated
      */
     static VmDecisionBuilder abortSync(VmDecisionBuilder builder, Syncing state, String reason, boolean skipSolo) {
         if (state.vm().diskLender().isPresent()) {
@@ -300,7 +301,9 @@ final class VmPairing {
         return builder.addAction(new VmAction.StopReplica(state.secondary(), true));
     }
 
-    /** The secondary is no help before lockstep, so the VM goes on like one on a single server. */
+    /**
+     * Recovers as if the VM ran on a single server, because an unsynced secondary cannot take over.
+     */
     private static Decision<VmEvent, VmAction> onPrimaryFailed(Syncing state, VmDecisionContext context, VmInput input) {
         var reason = "the primary failed before the sync completed";
         var decision = VmRunning.whenRunning(new Running(state.vm(), state.primary()), context, input);

@@ -30,21 +30,18 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * What a VM still waits for, from its state alone: its actions are sent again after a restart of
- * its entity, and now and then.
+ * Derives a VM's outstanding actions from its state. The VM's entity (its event-sourced actor)
+ * resends them periodically and after its own restart. A {@link RunRight} identifies a replica,
+ * which is the VM's process on one server.
  */
 public final class VmPendingActions {
     private VmPendingActions() {}
 
-    /**
-     * Whether nothing of the VM runs or is waited for, and nothing happens before somebody asks for
-     * it.
-     */
+    /** Returns whether the VM is stopped or absent and needs no work until the next request. */
     public static boolean isIdle(VmState state) {
         return (state instanceof Absent || state instanceof Stopped) && pendingActions(state).isEmpty();
     }
 
-    /** What to send again after a restart and now and then, from the state alone. */
     public static List<VmAction> pendingActions(VmState state) {
         return state instanceof Present present
                 ? Stream.of(
@@ -59,11 +56,10 @@ public final class VmPendingActions {
     }
 
     /**
-     * Likewise, but asks for no memory on a server that has started anew: it keeps none for what
-     * ran before. It would be given back at once, and asked for again, for as long as the VM waits
-     * for a proof.
-     *
-     * @param view not looked at for a VM that needs nothing
+     * Returns the pending actions without stale reservations. A reservation is stale if its server
+     * has rebooted or rejoined since the replica was placed there. It would be released and
+     * requested again in a loop until fencing is confirmed.
+     * @param view evaluated only if there are pending actions
      */
     public static List<VmAction> pendingActions(VmState state, Supplier<ClusterView> view) {
         var actions = pendingActions(state);
@@ -143,7 +139,8 @@ public final class VmPendingActions {
                 actions.add(
                         VmActions.reserve(
                                 s.secondary(), PairEligibility.secondaryMiB(s.vm().spec(), s.purpose())));
-                // Otherwise the second copy gets its guest with the media that it has.
+                // A mirror sync copies only disks, so ISOs may still change. The other kinds of
+                // sync transfer the guest with its current ISOs.
                 if (s.purpose() == PairPurpose.MIRROR) {
                     actions.addAll(isoActions(s.vm(), s.primary()));
                 }
@@ -154,8 +151,9 @@ public final class VmPendingActions {
                 if (s.vm().spec().isMirrored()) {
                     actions.addAll(VmPairing.lockstepChecks(s.primary(), s.secondary()));
                 } else {
-                    // Without disks nothing but its lease holds it back from a third server, so
-                    // its halves do not live by each other.
+                    // Without mirrored disks, the VM may restart on a third server as soon as both
+                    // servers' leases expire. Do not send CheckRunningInLockstep, because it would
+                    // let the replicas keep each other running beyond their leases.
                     actions.add(VmActions.checkRunning(s.vm(), s.primary()));
                     actions.add(VmActions.checkRunning(s.vm(), s.secondary()));
                 }
@@ -211,10 +209,7 @@ public final class VmPendingActions {
         return drives.isEmpty() ? List.of() : List.of(new VmAction.SetIsos(runRight, drives));
     }
 
-    /**
-     * Asks for the VM's memory again, as a release that was held up on its way may have given it
-     * away.
-     */
+    /** Repeats the memory reservation, because a delayed release may have canceled it. */
     private static VmAction renewReservation(Vm vm, RunRight runRight) {
         return VmActions.reserve(runRight, vm.spec().memoryMiB());
     }

@@ -35,8 +35,9 @@ final class VmPlacement {
     }
 
     /**
-     * @param stopYielding whether to take memory that a higher-priority VM could have used, and to ignore
-     *     the start order
+     * Takes the next step toward the desired state.
+     * @param stopYielding true if the VM no longer waits for its dependencies or leaves memory for
+     * higher-priority VMs
      */
     static VmDecisionBuilder advance(VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals, boolean stopYielding) {
         var vm = builder.vm();
@@ -89,8 +90,9 @@ final class VmPlacement {
     }
 
     /**
-     * Falls back to a quarantined server, unless another eligible server is only suspect and may
-     * return shortly.
+     * Falls back to a server that is quarantined after repeated failures. There is no fallback
+     * while another eligible server is suspect (unresponsive but not yet fenced), because that
+     * server may return shortly.
      */
     private static Optional<ServerView> quarantinedFallback(
             Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals, boolean stopYielding) {
@@ -107,7 +109,10 @@ final class VmPlacement {
                         .findFirst();
     }
 
-    /** Marks a VM that is neither running nor meant to run as stopped or deleted. */
+    /**
+     * Marks the VM as stopped or deleted, and applies any pending revert. The VM must no longer be
+     * running.
+     */
     static VmDecisionBuilder finishStop(VmDecisionBuilder builder) {
         var context = builder.context();
         builder.vm()
@@ -123,7 +128,8 @@ final class VmPlacement {
                                                                 context.node(),
                                                                 "stop requested, so the VM will not restart",
                                                                 -1))))));
-        // Wait for superseded instances to stop, so that deletion leaves nothing behind.
+        // Wait for the VM's leftover processes on other servers to stop, so that deletion leaves
+        // nothing behind.
         if (builder.vm().deleting() && !builder.vm().terminatingReplicas().isEmpty()) {
             return builder.state() instanceof Stopped
                     ? builder
@@ -143,8 +149,9 @@ final class VmPlacement {
     }
 
     /**
-     * The only place that grants the right to run to a VM that is not running (safety.md 1). The
-     * cluster log rejects the grant if the server has since been fenced (safety.md 3).
+     * Permits a server to start the VM. This is the only way for a VM that is not running to get a
+     * run right (safety.md 1). The journal rejects the grant if the server has since been fenced
+     * (safety.md 3).
      */
     static VmDecisionBuilder grant(VmDecisionBuilder builder, RunRight runRight) {
         return builder.addReportStep(
@@ -154,9 +161,7 @@ final class VmPlacement {
                 .addAction(VmActions.start(builder.vm(), runRight));
     }
 
-    /**
-     * Backs off exponentially, so a VM that cannot start anywhere does not flood the cluster log.
-     */
+    /** Backs off exponentially, to avoid flooding the journal if the VM cannot start anywhere. */
     static Duration retryDelay(Vm vm) {
         return Duration.ofSeconds(Math.min(60, 2L << Math.min(5, vm.failures())));
     }

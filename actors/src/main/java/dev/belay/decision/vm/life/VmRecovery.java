@@ -24,17 +24,23 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Decides what happens when a VM instance starts, fails or loses its server. */
+/**
+ * Decides what happens when a replica (a VM's process on one server) starts, fails or loses its
+ * server.
+ */
 public final class VmRecovery {
     /** Consecutive failures allowed on one server before trying another. */
     public static final int MAX_FAILURES_PER_SERVER = 3;
 
-    /** How long an instance must run before its failure count is reset. */
+    /** How long a replica must run before the VM's failure count is reset. */
     static final Duration STABLE_RUN_TIME = Duration.ofSeconds(60);
 
     private VmRecovery() {}
 
-    /** Input handling shared by all states in which the VM may be running. */
+    /**
+     * Handles the loss or fencing of the replica's server, and ignores other inputs. All states in
+     * which the VM may be running share this handler.
+     */
     static Decision<VmEvent, VmAction> handleServerLoss(
             Present state, RunRight runRight, VmDecisionContext context, VmInput input) {
         return switch (input) {
@@ -70,9 +76,9 @@ public final class VmRecovery {
     }
 
     /**
-     * Adds the measured durations of the decision and of the server's steps to the timeline. The
-     * server's steps ran sequentially, so their timestamps are calculated backward from the arrival
-     * of its report.
+     * Adds the timings of the decision and of the server's steps to the failover report. The server
+     * reports only durations. Its steps ran sequentially, so their timestamps are calculated
+     * backward from the current time.
      */
     static VmDecisionBuilder recordTimings(VmDecisionBuilder builder, RunRight runRight, List<Timing> timings) {
         var at = builder.context().at().minusMillis(timings.stream().mapToLong(Timing::tookMs).sum());
@@ -103,7 +109,10 @@ public final class VmRecovery {
                 : new VmEvent.ReplicaEnded(at, runRight, reason, failed);
     }
 
-    /** Handles an exit reported by the instance's own server, so no fencing is needed. */
+    /**
+     * Handles a replica's exit. No fencing is needed, because the replica's own server has reported
+     * the exit.
+     */
     static VmDecisionBuilder onReplicaExited(VmDecisionBuilder builder, RunRight runRight, Cause cause, String detail) {
         var context = builder.context();
         if (cause == Cause.POWERED_OFF) {
@@ -131,7 +140,7 @@ public final class VmRecovery {
         return builder.vm().failures() <= 1 ? restartInPlace(builder, runRight) : backOff(builder, runRight);
     }
 
-    /** Kills an instance that is alive but unusable, so that the VM can restart. */
+    /** Kills a replica that is alive but unusable, so that the VM can restart. */
     static VmDecisionBuilder killForRestart(VmDecisionBuilder builder, RunRight runRight, String reason, boolean useOtherServer) {
         var context = builder.context();
         beginFailover(builder, runRight, reason, false);
@@ -150,7 +159,8 @@ public final class VmRecovery {
     static VmDecisionBuilder onStopped(VmDecisionBuilder builder, Stopping stopping, String detail, boolean neverRan) {
         var runRight = stopping.runRight();
         boolean shouldStayStopped = stopping.vm().desired() == DesiredState.STOPPED || stopping.vm().deleting();
-        // Belay begins a failover before it stops a VM itself. Without one, this is a reboot.
+        // Belay begins a failover before it stops a VM on its own initiative. If no failover is in
+        // progress, a user requested the restart.
         boolean isPlannedRestart = stopping.restartElsewhere() ? !stopping.kill() : stopping.vm().failover().isEmpty();
         builder.addReportStep("stopped on " + runRight.server())
                 .add(terminationEvent(builder, runRight, detail, !shouldStayStopped && !isPlannedRestart, neverRan));
@@ -167,7 +177,10 @@ public final class VmRecovery {
         return builder.vm().failures() <= 1 ? restartInPlace(builder, runRight) : backOff(builder, runRight);
     }
 
-    /** The server's incarnation is fenced, but the VM may be running until that is confirmed. */
+    /**
+     * Begins a failover because the replica's server is being fenced. The VM may still be running
+     * until the fencing is confirmed.
+     */
     static VmDecisionBuilder onServerLost(VmDecisionBuilder builder, RunRight runRight, List<Evidence> evidence) {
         beginFailover(builder, runRight, "server " + runRight.server() + " is down", true);
         lockOutLostServerFromMirror(builder);
@@ -209,8 +222,9 @@ public final class VmRecovery {
     }
 
     /**
-     * Restarts the VM on the same server, unless the cluster log would reject the grant, or the
-     * server is being evacuated and another has capacity.
+     * Restarts the VM on the same server if possible. A new server is chosen in three cases: the
+     * journal would reject a grant to this server, this server's disks are outdated, or this server
+     * is being evacuated and another server has capacity.
      */
     private static VmDecisionBuilder restartInPlace(VmDecisionBuilder builder, RunRight lastRunRight) {
         boolean isServerUnusable =
@@ -253,7 +267,7 @@ public final class VmRecovery {
                 .addAction(new VmAction.ScheduleBackOffEnd(delay, lastRunRight.epoch()));
     }
 
-    /** Opens a failover timeline, or continues the open one. */
+    /** Begins a failover report, or continues the report of the failover in progress. */
     static void beginFailover(VmDecisionBuilder builder, RunRight runRight, String cause, boolean fencing) {
         var activeFailover = builder.vm().failover().filter(failover -> !failover.isPlanned());
         if (activeFailover.isPresent() && !fencing) {
@@ -264,7 +278,10 @@ public final class VmRecovery {
         builder.add(new VmEvent.FailoverBegan(builder.context().at(), number, cause, runRight, fencing));
     }
 
-    /** Like {@link #beginFailover}, for a planned move, which is not counted as a failover. */
+    /**
+     * Begins the report of a planned migration. Unlike {@link #beginFailover}, this does not
+     * increase the failover count.
+     */
     static void beginPlannedFailover(VmDecisionBuilder builder, RunRight runRight, String reason) {
         if (builder.vm().failover().isPresent()) {
             builder.addReportStep(reason);
@@ -282,9 +299,6 @@ public final class VmRecovery {
         };
     }
 
-    /**
-     * @param shouldRun whether the VM should keep running
-     */
     private static boolean isFailure(Cause cause, boolean shouldRun) {
         return switch (cause) {
             case DIED -> true;
@@ -295,8 +309,8 @@ public final class VmRecovery {
     }
 
     /**
-     * The VM has stopped, so no more writes are acknowledged and both disk copies are up to date
-     * (safety.md 20).
+     * Terminates the mirror of a VM that has stopped. No more writes are acknowledged, so both disk
+     * copies stay up to date (safety.md 20).
      */
     private static VmDecisionBuilder endMirror(VmDecisionBuilder builder, RunRight primary, String reason) {
         return builder.vm()
@@ -309,8 +323,8 @@ public final class VmRecovery {
     }
 
     /**
-     * The failed server may still be writing to both disk copies. Stopping the mirror's storage
-     * daemon locks it out (safety.md 19).
+     * Stops the mirror's storage daemon to lock out the failed server, which may still be writing
+     * to both disk copies (safety.md 19).
      */
     private static VmDecisionBuilder lockOutLostServerFromMirror(VmDecisionBuilder builder) {
         builder.vm().mirror().ifPresent(mirror -> builder.addAction(new VmAction.StopReplica(mirror, true)));

@@ -26,7 +26,7 @@ import dev.belay.model.RunRight;
 import java.util.List;
 import java.util.Optional;
 
-/** What a user's request does to a VM that exists. */
+/** Handles user requests for an existing VM. */
 final class VmRequests {
     private VmRequests() {}
 
@@ -45,7 +45,8 @@ final class VmRequests {
                             .filter(pendingRevert -> pendingRevert.spec().disks().equals(spec.disks()))
                             .isPresent() ->
                     VmDecisionBuilder.ignored("revert already requested");
-            // Any of these would cancel the revert, or be overwritten by it.
+            // These requests would cancel the pending rollback of the disks, or be overwritten by
+            // it.
             case VmInput.Start _, VmInput.ChangeSpec _, VmInput.SetProtectionLevel _, VmInput.Revert _
                     when state.vm().intent().revert().isPresent() ->
                     new Rejected<>(
@@ -203,7 +204,7 @@ final class VmRequests {
                             VmPairing.abortSync(builder, s, "requested by the user", true),
                             s.primary(),
                             true);
-            // The guest is asked when nothing but itself holds it up any more.
+            // The graceful shutdown begins once the primary is standalone again.
             case Syncing s -> VmPairing.abortSync(builder, s, "requested by the user", false).build();
             case Lockstep s ->
                     (kill ? VmSolo.killBoth(builder, s) : VmSolo.leaveLockstep(builder, s)).build();
@@ -211,7 +212,8 @@ final class VmRequests {
             case GoingSolo _ -> builder.build();
             case Stopping s when kill && !s.kill() -> stopReplica(builder, s.runRight(), true);
             case Stopping _ -> builder.build();
-            // What runs there is unknown: it is stopped when the proof has come.
+            // The lost server may still run the VM, so the stop completes only when its fencing is
+            // confirmed.
             case FailingOver _ -> builder.build();
         };
     }

@@ -13,8 +13,8 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.model.RunRight;
 
 /**
- * What becomes of a VM that runs on one server. {@link VmMirror} tells what a mirror of its disks
- * adds.
+ * Handles inputs for a VM that runs on a single server. Inputs that concern its disk mirror are
+ * delegated to {@link VmMirror}.
  */
 final class VmRunning {
     private VmRunning() {}
@@ -50,7 +50,8 @@ final class VmRunning {
             case VmInput.Tick _ -> onTick(state, context);
             case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
                     SecondServerSearch.retry(new VmDecisionBuilder(context, state), state.runRight()).build();
-            // That pair was given up, and this server does not know so yet.
+            // The pairing with a second server was already abandoned, but the VM's server has not
+            // received that decision yet.
             case VmInput.SyncCompleted(var primary, var secondary, _) when primary.equals(state.runRight()) ->
                     VmDecisionBuilder.actionOnly(new VmAction.GoSolo(primary, secondary));
             case VmInput.PeerLost(var claimant, var peer, _)
@@ -60,7 +61,7 @@ final class VmRunning {
         };
     }
 
-    /** Looks each second whether the VM had better leave its server, or should get a second one. */
+    /** Checks, once per second, whether the VM should leave its server or needs a second server. */
     private static Decision<VmEvent, VmAction> onTick(Running state, VmDecisionContext context) {
         var builder = new VmDecisionBuilder(context, state);
         if (VmMigration.shouldCancel(state, context)) {
@@ -70,7 +71,8 @@ final class VmRunning {
             return VmRecovery.restartElsewhere(builder, state.runRight(), EvacuationPolicy.departureReason(state.runRight()))
                     .build();
         }
-        // What kept the VM from leaving is forgotten when it need not leave any more.
+        // The VM no longer needs to leave its server. VmStabilized clears the record of its failed
+        // migrations.
         return hasObsoleteMigrationFailures(state, context.view())
                 ? builder.add(new VmEvent.VmStabilized(context.at(), state.runRight().epoch())).build()
                 : SecondServerSearch.advance(builder).build();
@@ -90,7 +92,8 @@ final class VmRunning {
                 && !EvacuationPolicy.isReadyToMigrate(state.vm(), state.runRight(), view)
                 && state.vm().shouldRun()
                 && isRestartAllowedByMaintenance(state.runRight(), view)
-                // Until both have told what their QEMUs can do, it may well be able to move.
+                // Live migration cannot be ruled out until both servers have reported their QEMU
+                // capabilities.
                 && view.server(state.runRight().server()).flatMap(ServerView::qemu).isPresent()
                 && EvacuationPolicy.findRestartTarget(state.vm(), state.runRight(), view)
                         .flatMap(ServerView::qemu)

@@ -27,28 +27,27 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * How a VM on two servers goes on on one.
+ * Splits a lockstep pair. One replica, the winner, continues alone ("solo"), and the loser is terminated.
  *
  * <pre>
- *  Lockstep --one is lost, fails, or is not wanted--> GoingSolo --SoloDone--> Running
- *     |                   (SoloGranted)                   |
- *     +-- both servers are lost --> FailingOver <---------+-- the winner's server is lost, too
+ *  Lockstep  --a replica is lost, fails or is no longer needed--> GoingSolo
+ *  Lockstep  --both servers are lost----------------------------> FailingOver
+ *  GoingSolo --SoloDone-----------------------------------------> Running
+ *  GoingSolo --the winner's server is lost----------------------> FailingOver
  * </pre>
  *
- * <p>Invariant: of two in lockstep one is chosen, in the journal, before either is told; the other
- * is never heard again, and the newest bytes are the winner's (safety.md 5, 7). The winner does not
- * wait for the loser's end: a primary without its secondary is not heard until it is told to go on
- * alone, a secondary never was.
+ * <p>Invariant: the journal records the winner before either replica is notified. From then on, the loser's output never reaches clients, and only the winner's disks are up to date (safety.md 5, 7). The winner need not wait for the loser to terminate: a primary that loses its secondary blocks its output until instructed to continue, and a secondary's output is always blocked.
  */
 final class VmSolo {
     /**
-     * A planned move waits for a checkpoint at most this long; it takes a tenth of that or less.
+     * How long a planned switchover waits for a checkpoint (a transfer of the primary's state to
+     * the secondary). A checkpoint normally takes 100 ms or less.
      */
     private static final Duration CHECKPOINT_TIMEOUT = Duration.ofSeconds(1);
 
     private VmSolo() {}
 
-    // ---- one of two
+    // --- Choosing the winner ---
 
     static Decision<VmEvent, VmAction> whenLockstep(Lockstep state, VmDecisionContext context, VmInput input) {
         return switch (input) {
@@ -56,7 +55,8 @@ final class VmSolo {
                     when isCurrentPair(state, claimant, peer) && shouldIgnoreClaim(state, context, claimant) ->
                     VmDecisionBuilder.ignored(
                             "its own disk has failed, and %s may be healthy".formatted(peer));
-            // The claimant speaks, so it is there.
+            // A claim is a replica's request to continue alone. Its arrival proves that the
+            // claimant is reachable.
             case VmInput.PeerLost(var claimant, var peer, var reason)
                     when isCurrentPair(state, claimant, peer)
                             && ServerEligibility.canReceiveRunRight(context.view(), claimant) ->
@@ -116,18 +116,19 @@ final class VmSolo {
     }
 
     /**
-     * Chooses the primary after its guest did something by itself: the secondary's guest has done
-     * the same, or will.
+     * Makes the primary the winner after its guest panicked or powered off. Failing over would not
+     * help, because the secondary's guest does the same.
      */
     private static VmDecisionBuilder makePrimaryWinner(VmDecisionContext context, Lockstep state, String reason) {
         return recordWinner(new VmDecisionBuilder(context, state), state.primary(), state.secondary(), reason);
     }
 
     /**
-     * Whether the claimant had better not win, as its own disk has failed. A secondary that cannot
-     * write loses its primary, which then says so, too, and can go on. If the primary is gone, its
-     * server does not answer in a moment, and the secondary is heard when it repeats its claim. A
-     * primary is always heard, as its guest may have been muted for it.
+     * Returns whether the claimant is a secondary with a failed disk. Such a secondary should not
+     * win. Its write errors break the lockstep connection, so the healthy primary will make its own
+     * claim. If the primary is actually down, its server soon becomes unreachable, and the
+     * secondary's repeated claim is accepted. A primary's claim is never ignored, because its
+     * output may be blocked until the claim is granted.
      */
     private static boolean shouldIgnoreClaim(Lockstep state, VmDecisionContext context, RunRight claimant) {
         return claimant.equals(state.secondary())
@@ -161,7 +162,7 @@ final class VmSolo {
             return VmDecisionBuilder.ignored(
                     "%s, and %s is not responding; will retry".formatted(reason, state.secondary()));
         }
-        // What the secondary's server still runs was never allowed to be heard.
+        // The secondary may still be running, but its output was never unblocked.
         var builder =
                 new VmDecisionBuilder(context, state)
                         .add(
@@ -178,16 +179,14 @@ final class VmSolo {
         return builder.build();
     }
 
-    /**
-     * The winner goes on alone because of a failure. The report says that the guest did not notice.
-     */
+    /** Lets the winner continue alone after a failure, and opens a failover report. */
     private static VmDecisionBuilder failover(Lockstep state, VmDecisionContext context, RunRight winner, String reason) {
         var builder = new VmDecisionBuilder(context, state);
         VmRecovery.beginFailover(builder, state.primary(), reason, false);
         return goSolo(builder.addReportStep(reason), winner, loser(state, winner), reason);
     }
 
-    /** The winner goes on alone although nothing has failed. */
+    /** Lets the winner continue alone without counting a failover, because nothing has failed. */
     private static VmDecisionBuilder plannedFailover(Lockstep state, VmDecisionContext context, RunRight winner, String reason) {
         var builder = new VmDecisionBuilder(context, state);
         VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
@@ -231,7 +230,6 @@ final class VmSolo {
                 : rejectSwitchover(state);
     }
 
-    /** Why the VM cannot go on at its second server now. */
     private static Decision<VmEvent, VmAction> rejectSwitchover(Present state) {
         return new Rejected<>(
                 Reason.CONFLICT,
@@ -240,9 +238,9 @@ final class VmSolo {
     }
 
     /**
-     * Passes a checkpoint before the secondary takes over, as there is time: a connection that was
-     * opened since the last checkpoint may hang at the next failover after this one. Nothing is
-     * stored for it, and a failure meanwhile is one as ever.
+     * Forces a checkpoint before the secondary takes over. Otherwise, a connection opened since the
+     * last checkpoint could hang at a later failover. No event is stored, so a failure during the
+     * wait is handled normally.
      */
     private static Decision<VmEvent, VmAction> handOver(Lockstep state, VmDecisionContext context, boolean userRequested) {
         return ServerEligibility.canGoSolo(context.view(), state.primary())
@@ -263,7 +261,10 @@ final class VmSolo {
         return EvacuationPolicy.survivingReplica(state, context.view()).filter(state.secondary()::equals).isPresent();
     }
 
-    /** Two replicas are not wanted any more: one goes on alone, then does what else is wanted. */
+    /**
+     * Splits a pair that is no longer needed. Any other pending change proceeds once the winner
+     * runs alone.
+     */
     static VmDecisionBuilder leaveLockstep(VmDecisionBuilder builder, Lockstep state) {
         return selectWinner(builder.context(), state)
                 .map(winner ->
@@ -271,7 +272,6 @@ final class VmSolo {
                 .orElse(builder);
     }
 
-    /** Neither replica is wanted any more, and both end at once. */
     static VmDecisionBuilder killBoth(VmDecisionBuilder builder, Lockstep state) {
         return selectWinner(builder.context(), state)
                 .map(winner -> {
@@ -299,7 +299,7 @@ final class VmSolo {
         return winner.equals(state.primary()) ? state.secondary() : state.primary();
     }
 
-    // ---- going on alone
+    // --- Continuing alone ---
 
     static Decision<VmEvent, VmAction> whenGoingSolo(GoingSolo state, VmDecisionContext context, VmInput input) {
         var builder = new VmDecisionBuilder(context, state);
@@ -340,9 +340,12 @@ final class VmSolo {
                         builder.vm().deleting() || builder.vm().intent().revert().isPresent());
     }
 
-    // ---- what is left of the others
+    // --- Tracking losers until they terminate ---
 
-    /** If this input proves that a replica which lost has ended, stores that too. */
+    /**
+     * Adds a {@code LoserEnded} event to the decision if the input proves that a loser has
+     * terminated.
+     */
     static Decision<VmEvent, VmAction> recordTerminatedLosers(
             Present oldState, VmDecisionContext context, VmInput input, Decision<VmEvent, VmAction> decision) {
         var events =
@@ -383,9 +386,7 @@ final class VmSolo {
         return builder.build();
     }
 
-    /**
-     * What is sent to replicas that lost, again and again until it is known that they have ended.
-     */
+    /** Returns the actions to repeat for each loser until its termination is confirmed. */
     static List<VmAction> pendingActions(Vm vm) {
         var actions = new ArrayList<VmAction>();
         for (var runRight : vm.terminatingReplicas()) {
@@ -396,8 +397,10 @@ final class VmSolo {
     }
 
     /**
-     * Whether a replica that lost has ended. It is never heard again, so the loss of its server is
-     * enough; but not while the winner may still live by its word, as it was not heard to be alone.
+     * Returns whether a loser counts as terminated. Its output is blocked permanently, so the loss
+     * of its server is normally sufficient. Stronger proof is needed until the winner confirms that
+     * it runs alone. Before then, the loser could still vouch for the winner, that is, keep the
+     * winner running after its server's lease has expired.
      */
     private static boolean isLoserTerminated(Present state, VmInput input, RunRight runRight) {
         return switch (state) {
@@ -408,7 +411,7 @@ final class VmSolo {
         };
     }
 
-    /** Why this input makes a replica useless in a pair, in words; empty if it does not. */
+    /** Returns the reason if the input reports a failure of the given replica. */
     static Optional<String> failureReason(VmInput input, RunRight runRight) {
         return switch (input) {
             case VmInput.ReplicaGone(var terminated, var cause, var detail) when terminated.equals(runRight) ->

@@ -30,21 +30,20 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The life of one VM, as plain values; what a second server adds is told by {@link VmPairing}, {@link
- * VmSolo} and {@link VmMirror}.
+ * The state machine of a VM, as a pure function from a state and an input to a decision. {@link VmPairing}, {@link VmSolo} and {@link VmMirror} handle the states that involve a second server.
  *
  * <pre>
  *  Absent --Create--> Waiting --a server fits--> Placing --Reserved--> Starting --ReplicaStarted--> Running
- *     ^                ^  ^ ^                     |   (RightGranted, epoch + 1)                        |
+ *     ^                ^  ^ ^                     |   (RunRightGranted, epoch + 1)                     |
  *     |                |  | +--ReservationRefused-+                                                    |
  *   Delete             |  |                                                                            |
  *     |                |  +------- FenceProved ------- FailingOver <----- ServerLost ------------------+
  *  Stopped <- Stopping-+                                                                               |
- *     |         ^                                    BackingOff <-- ReplicaGone (again and again) -----+
+ *     |         ^                                    BackingOff <-- ReplicaGone (repeatedly) ----------+
  *     +--Start  +------------------- Stop, GuestPanicked, DiskFailed ----------------------------------+
  * </pre>
  *
- * <p>Invariant: a right is granted only when nothing of an older one can run (safety.md 1, 13).
+ * <p>A replica is the VM's process on one server, and a {@link RunRight} permits it to run. Invariant: a right to run is granted only when no older replica can still be running (safety.md 1, 13).
  */
 public final class VmStateMachine {
     private VmStateMachine() {}
@@ -72,7 +71,7 @@ public final class VmStateMachine {
                     when input instanceof VmInput.SecondaryReady(var runRight, _)
                             && !expectedReplicas(s).contains(runRight) ->
                     onReplicaSeen(s, runRight);
-            // A server that keeps memory in vain says so again and again until it is told.
+            // Release an unused reservation, or the server will keep reporting it.
             case Present s when input instanceof VmInput.Reserved reserved && !needsReservation(s, reserved) ->
                     VmDecisionBuilder.actionOnly(new VmAction.Release(reserved.server(), reserved.epoch()));
             case Stopped _ -> VmDecisionBuilder.ignored("the VM is stopped");
@@ -95,8 +94,7 @@ public final class VmStateMachine {
             case VmInput.Create request -> VmCreation.create(state, context, request);
             case VmInput.CreateWithDisks request -> VmCreation.create(state, context, request);
             case VmInput.Request _ -> new Rejected<>(Reason.NOT_FOUND, "No such VM");
-            // It was deleted, so nothing of it may run: what turns up was left by a server that was
-            // away then.
+            // This replica is a leftover: its server was unreachable when the VM was deleted.
             case VmInput.ReplicaSeen(var runRight) when !runRight.epoch().isAfter(state.lastEpoch()) ->
                     VmDecisionBuilder.actionOnly(new VmAction.StopReplica(runRight, true));
             case VmInput.SecondaryReady(var runRight, _) when !runRight.epoch().isAfter(state.lastEpoch()) ->
@@ -128,7 +126,7 @@ public final class VmStateMachine {
         };
     }
 
-    /** A replica turned up: of the newest right it is expected, of an older one it must go. */
+    /** Terminates a reported replica if it belongs to an obsolete epoch. */
     private static Decision<VmEvent, VmAction> onReplicaSeen(Present state, RunRight runRight) {
         if (expectedReplicas(state).contains(runRight)) {
             return VmDecisionBuilder.ignored("this is the expected instance");
@@ -138,7 +136,6 @@ public final class VmStateMachine {
                 : VmDecisionBuilder.actionOnly(new VmAction.StopReplica(runRight, true));
     }
 
-    /** Whether the memory that a server keeps is still wanted there. */
     private static boolean needsReservation(Present state, VmInput.Reserved reserved) {
         boolean isRequested =
                 switch (state) {
@@ -201,7 +198,7 @@ public final class VmStateMachine {
                     VmPlacement.advance(
                                     new VmDecisionBuilder(context, state), ServerEligibility.withRefusal(state.refusals(), server, reason))
                             .build();
-            // A candidate that does not answer is not waited for when another one fits.
+            // Try other servers instead of waiting for an unavailable candidate.
             case VmInput.Tick _ ->
                     ServerEligibility.unavailabilityReason(state.candidate(), context.view())
                             .map(reason ->
@@ -273,8 +270,8 @@ public final class VmStateMachine {
         return switch (input) {
             case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.lastRunRight().epoch()) ->
                     VmRecovery.retryAfterBackOff(new VmDecisionBuilder(context, state), state).build();
-            // Nothing runs, so nothing has to be proved: it need not wait for this server any
-            // longer.
+            // No replica is running, so the VM can start elsewhere without waiting for the server
+            // to be fenced.
             case VmInput.ServerLost(var server, var incarnation, _)
                     when RunRights.isHeldBy(state.lastRunRight(), server, incarnation) ->
                     VmPlacement.advance(new VmDecisionBuilder(context, state), List.of()).build();

@@ -1,4 +1,6 @@
-/** A VM's lifecycle: how its entity responds to each input, and which actions are pending. */
+/**
+ * A VM's lifecycle: the decision for each input, and the actions that are pending in each state.
+ */
 @NullMarked
 package dev.belay.decision.vm.life;
 

@@ -17,9 +17,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What a new specification does to the disks whose bytes Belay keeps. A disk is known by its name:
- * one that is taken away and comes back goes on with what it held, and the VM starts only where the
- * newest bytes of all its disks are.
+ * Computes the effect of a spec change on a VM's persistent disks. Disks are identified by name, so
+ * a disk that is detached and later reattached keeps its data. The VM can start only on servers
+ * where all of its disks are up to date.
  */
 public final class DiskChange {
     private final Vm vm;
@@ -29,8 +29,8 @@ public final class DiskChange {
     private final List<OrphanedDisks> orphanedDisks;
 
     /**
-     * The servers with the newest bytes of all disks. Empty: any server will do, as there are no
-     * bytes yet.
+     * The servers where all disks are up to date. Empty if the disks have no data yet, so that any
+     * server is eligible.
      */
     private Optional<Set<ServerName>> upToDateServers;
 
@@ -54,8 +54,8 @@ public final class DiskChange {
     }
 
     /**
-     * The VM with its new specification. No rule is checked here, as this is part of the VM's
-     * history.
+     * Returns the VM with the new spec. Does not validate the change, because this method also runs
+     * during event replay.
      */
     static Vm apply(Vm vm, VmSpec newSpec) {
         var change = new DiskChange(vm, newSpec);
@@ -63,13 +63,13 @@ public final class DiskChange {
                 newSpec, change.upToDateServers.orElse(Set.of()), vm.diskHistory().withDisks(change.newDiskNames, change.orphanedDisks));
     }
 
-    /** Why the disks cannot become these, in a sentence. */
+    /** Returns the reason why the disk change is not allowed, or empty if it is valid. */
     public static Optional<String> validate(Vm vm, VmSpec newSpec) {
         var change = new DiskChange(vm, newSpec);
         return change.rejectionReason.or(change::placementConflict);
     }
 
-    /** A new VM as if it had the disks of an earlier one. */
+    /** Assigns the disks of an earlier VM to a newly created VM. */
     public static Vm withDisksOf(Vm vm, OrphanedDisks orphaned, Optional<VmName> from) {
         return vm.withSpecAndDisks(
                 vm.spec().withDisks(orphaned.disks()),
@@ -78,21 +78,25 @@ public final class DiskChange {
                         .orElseGet(() -> vm.diskHistory().inheriting(orphaned)));
     }
 
-    /** Disowns all existing disk copies, so that the next start makes new ones (safety.md 29). */
+    /**
+     * Applies the requested rollback of the disks. The VM gives up all existing disk copies, so its
+     * next start creates new disks (safety.md 29).
+     */
     static Vm revert(Vm vm) {
         var diskHistory = new DiskHistory(vm.epoch(), false).withDisks(List.of(), orphanedDisksAfterDeletion(vm));
         return vm.withSpecAndDisks(vm.intent().revert().orElseThrow().spec(), Set.of(), diskHistory)
                 .withDesiredState(DesiredState.STOPPED, false);
     }
 
-    /** What is left when the VM is deleted, the latest first. */
+    /** Returns the disks that remain on the servers if the VM is deleted, latest first. */
     public static List<OrphanedDisks> orphanedDisksAfterDeletion(Vm vm) {
         var disks =
                 mirroredDisks(vm.spec()).stream()
                         .filter(disk -> !findUnwrittenDisks(vm).contains(disk.name()))
                         .toList();
-        // Without any start the other VM's disks are still under its name. A start that failed may
-        // have taken them over; whoever asks for them looks where the files are.
+        // Inherited disks stay under the previous owner's name until a start is attempted. Even a
+        // failed start may have moved them to this VM's name. A later request to inherit them
+        // therefore checks where the files are.
         boolean isInheritancePending =
                 vm.diskHistory().inheritance().isPresent() && !vm.epoch().isAfter(vm.diskHistory().predecessorEpoch());
         return disks.isEmpty() || vm.upToDateServers().isEmpty() || isInheritancePending
@@ -109,8 +113,9 @@ public final class DiskChange {
     }
 
     /**
-     * New disks that no guest can have written to. Where all are new, nothing but a run with them
-     * tells where the newest bytes are, also one whose start was never answered.
+     * Returns the names of the new disks that the guest cannot have written to. If all disks are
+     * new but a server is already marked as up to date, an unconfirmed start may have used them. In
+     * that case they all count as written.
      */
     private static List<String> findUnwrittenDisks(Vm vm) {
         var newDiskNames = vm.diskHistory().newDiskNames();
@@ -129,7 +134,7 @@ public final class DiskChange {
         return mirroredDisks(spec).stream().filter(disk -> disk.name().equals(name)).findFirst();
     }
 
-    /** Whether a disk stays that may have bytes, or is a file on one server. */
+    /** Returns whether the new spec keeps at least one existing mirrored or local disk. */
     private boolean retainsPersistentDisk() {
         return newSpec.disks().stream()
                 .anyMatch(disk ->
@@ -163,7 +168,7 @@ public final class DiskChange {
         var commonServers = new HashSet<>(detachedDisk.get().upToDateServers());
         upToDateServers.ifPresent(commonServers::retainAll);
         if (commonServers.isEmpty() && disk.isTpm()) {
-            // This disk cannot get another name.
+            // The user cannot choose another name for the TPM disk, so it is recreated.
             newDiskNames.add(disk.name());
             return;
         }
@@ -202,7 +207,10 @@ public final class DiskChange {
         }
     }
 
-    /** Why the VM would wait for ever: it may not run where the newest bytes of its disks are. */
+    /**
+     * Returns an error if the placement excludes every server with up-to-date disks. Such a VM
+     * could never start.
+     */
     private Optional<String> placementConflict() {
         return upToDateServers.filter(servers ->
                         !servers.isEmpty() && servers.stream().noneMatch(newSpec.placement()::allows))

@@ -5,13 +5,15 @@ import dev.belay.decision.server.ServerExplanation;
 import dev.belay.model.ServerName;
 
 /**
- * Why a server did not take the VM.
- *
- * @param reportedByServer the server said so itself, and is not asked again for a while; otherwise it only
- *     looks so from here
+ * The reason why a server did not accept a VM.
+ * @param reportedByServer true if the server itself refused, in which case it is not asked again
+ * for a while; false if it was ruled out without being asked
  */
 public record PlacementRefusal(ServerName server, @WireName("why") String reason, @WireName("asked") boolean reportedByServer) {
-    /** Releases up to 0.2.0 also stored a reason that starts like this. */
+    /**
+     * The start of an alternative wording of the maintenance reason, stored by releases up to
+     * 0.2.0.
+     */
     private static final String LEGACY_MAINTENANCE_PREFIX = "it is in maintenance and";
 
     public boolean isForMaintenance() {
@@ -19,7 +21,7 @@ public record PlacementRefusal(ServerName server, @WireName("why") String reason
                 || reason.startsWith(LEGACY_MAINTENANCE_PREFIX);
     }
 
-    /** Returns the reason as users see it, after the server's name. */
+    /** Returns the text that is displayed to users after the server's name. */
     public String explanation() {
         return isForMaintenance()
                 ? "it is in maintenance mode until you run belay server activate " + server

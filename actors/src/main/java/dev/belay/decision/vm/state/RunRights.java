@@ -21,11 +21,15 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import java.util.Optional;
 
-/** Small questions about rights to run: whose a VM is, and what a message says of one. */
+/**
+ * Queries about a VM's run rights. Each {@link RunRight} identifies a replica, which is the VM's
+ * process on one server. These methods find the replicas in a {@link VmState}, and check what an
+ * input proves about them. A fencing proof is evidence that a failed server no longer runs any VMs.
+ */
 public final class RunRights {
     private RunRights() {}
 
-    /** The right under which something of the VM runs, or may run, if there is one. */
+    /** Returns the run right of the replica that may currently be running the guest. */
     public static Optional<RunRight> current(VmState state) {
         return switch (state) {
             case Absent _, Stopped _, Waiting _, Placing _, BackingOff _ -> Optional.empty();
@@ -40,7 +44,7 @@ public final class RunRights {
         };
     }
 
-    /** The second of a pair, or the mirror: it follows the one that {@link #current} names. */
+    /** Returns the run right of the VM's lockstep secondary or disk mirror. */
     public static Optional<RunRight> secondary(VmState state) {
         return switch (state) {
             case Syncing s -> Optional.of(s.secondary());
@@ -60,7 +64,9 @@ public final class RunRights {
         };
     }
 
-    /** Whether this instance or mirror belongs to a running VM, and is not being ended. */
+    /**
+     * Returns whether the replica or mirror belongs to a running VM and is not being terminated.
+     */
     public static boolean isInService(Present state, RunRight replica) {
         var expected = Optional.of(replica);
         return !(state instanceof Stopping || state instanceof FailingOver)
@@ -71,20 +77,23 @@ public final class RunRights {
         return runRight.server().equals(server) && runRight.incarnation().equals(incarnation);
     }
 
-    /** A proof covers the incarnation that it names and every older one of that server. */
+    /**
+     * Returns whether the fencing proof applies to the replica. A proof for one incarnation
+     * (generation) of a server also covers all older incarnations.
+     */
     public static boolean proofCovers(VmInput.FenceProved fenceProved, RunRight runRight) {
         return fenceProved.server().equals(runRight.server())
                 && !runRight.incarnation().isAfter(fenceProved.incarnation());
     }
 
-    /** Whether nothing of the VM is known to run: no right is out, or its server is lost. */
     public static boolean isDownOrFailingOver(Present state) {
         return current(state).isEmpty() || state instanceof VmState.FailingOver;
     }
 
     /**
-     * A lease that is over proves nothing about one of two in lockstep: it lives by the other one,
-     * too, until it is alone or that one has ended (safety.md 14).
+     * Returns whether a replica may still be running despite the proof. Lease expiry proves nothing
+     * about a lockstep replica, because its peer can keep it running without a lease. That remains
+     * possible until the replica leaves lockstep or the peer terminates (safety.md 14).
      */
     public static boolean mayOutliveLease(Vm vm, FencingProof proof) {
         return proof.kind() == FencingProof.Kind.LEASE && !vm.terminatingReplicas().isEmpty();
@@ -100,14 +109,14 @@ public final class RunRights {
     }
 
     /**
-     * Whether the input proves that nothing of the replica runs, even if it could live by another
-     * one's word.
+     * Returns whether the input proves that the replica has terminated. Lease expiry does not
+     * count, because a lockstep peer can keep a replica running without a lease.
      */
     public static boolean provesTermination(VmInput input, RunRight runRight) {
         return switch (input) {
             case VmInput.ReplicaGone(var terminated, _, _) -> terminated.equals(runRight);
             case VmInput.ReplicaStartFailed(var failed, _, _, _) -> failed.equals(runRight);
-            // What starts there ends what is older first.
+            // A server terminates a VM's older replicas before it starts a newer replica.
             case VmInput.ReplicaStarted(var newer, _, _) ->
                     isHeldBy(runRight, newer.server(), newer.incarnation())
                             && newer.epoch().isAfter(runRight.epoch());
@@ -118,8 +127,8 @@ public final class RunRights {
     }
 
     /**
-     * Whether the input proves the end of a replica that cannot live by another one's word. For
-     * such a one the loss of its server is proof enough.
+     * Returns whether the input proves that the replica has terminated or that its server is lost.
+     * This weaker check suffices if the replica has no lockstep peer to keep it running.
      */
     public static boolean isTerminatedOrLost(VmInput input, RunRight runRight) {
         return provesTermination(input, runRight) || isServerLost(input, runRight);

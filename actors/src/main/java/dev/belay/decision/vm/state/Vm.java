@@ -26,14 +26,15 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * What holds of a VM in every state.
+ * The data that a VM has in every {@link VmState}. A {@link RunRight} identifies a replica, which
+ * is the VM's process on one server. A second server may hold a lockstep secondary (a live copy of
+ * the guest) or a mirror (a copy of only the disks).
  *
- * <p>It is stored with each snapshot. New components of this record and of its parts stand last,
- * and {@link #create} says what they are for a VM from before they existed.
- *
- * @param epoch the newest that was given; the next right is one more
- * @param problem what went wrong with it last, until it is well again
- * @param jobs the long jobs that are reading its disks
+ * <p>This record is stored in every snapshot. Add any new record component at the end, also in the
+ * nested records. {@link #create} supplies its value for VMs that predate it.
+ * @param epoch the sequence number of the latest run right
+ * @param problem the most recent problem, until the VM recovers
+ * @param jobs the long-running jobs that are reading the VM's disks
  */
 @RecordBuilder
 public record Vm(
@@ -62,10 +63,10 @@ public record Vm(
     }
 
     /**
-     * What its user wants.
-     *
-     * @param migrationTarget the server on which it is to go on, until it is there or ends
-     * @param growing whether its running instance may have smaller disks than {@code spec} says
+     * What the user has requested for the VM.
+     * @param migrationTarget the server to migrate to; cleared when the VM arrives there or stops
+     * @param growing whether the running replica may still have to enlarge its disks to the sizes
+     * in {@code spec}
      */
     @RecordBuilder
     public record Intent(
@@ -82,19 +83,18 @@ public record Vm(
     }
 
     /**
-     * A revert that takes effect once the VM has stopped.
-     *
-     * @param spec its mirrored disks name the images to start from
+     * A request to roll the VM's disks back to an earlier state. It takes effect once the VM has
+     * stopped.
+     * @param spec contains the images from which the mirrored disks are recreated
      * @param start whether the VM starts afterward
      */
     public record Revert(VmSpec spec, boolean start) {}
 
     /**
-     * How it went so far.
-     *
-     * @param failures in a row, without a settled run between them
-     * @param failover the one that goes on now
-     * @param reports finished failovers, newest last, the last twenty
+     * The VM's failures and failovers.
+     * @param failures the number of consecutive failures without a stable run between them
+     * @param failover the failover in progress
+     * @param reports the last twenty completed failovers, newest last
      */
     @RecordBuilder
     public record FailureHistory(
@@ -106,12 +106,12 @@ public record Vm(
     }
 
     /**
-     * Where its disks are.
-     *
-     * @param upToDateServers servers whose copies of the mirrored disks have the newest bytes, or the one with
-     *     its local disk; empty: it has neither, or its guest never ran. A start changes them only
-     *     once the guest may have run
-     * @param diskHistory once its guest has run, each of {@code upToDateServers} must be there
+     * The location and history of the VM's disks.
+     * @param upToDateServers the servers with up-to-date copies of the mirrored disks, or the
+     * server with the local disk. Empty if the VM has no such disks or has never run. During a
+     * start, this set stays unchanged until the guest may have run
+     * @param diskHistory records whether the guest has ever run. If it has, the disks must exist on
+     * each up-to-date server
      */
     @RecordBuilder
     public record DiskState(@WireName("legs") Set<ServerName> upToDateServers, @WireName("past") DiskHistory diskHistory) implements VmDiskStateBuilder.With {
@@ -119,7 +119,7 @@ public record Vm(
             upToDateServers = sortedByName(upToDateServers);
         }
 
-        /** The same history always gives the same words. */
+        /** Sorts the servers, so that the same events always produce the same output. */
         private static Set<ServerName> sortedByName(Set<ServerName> servers) {
             var sorted = new TreeSet<>(Comparator.comparing(ServerName::value));
             sorted.addAll(servers);
@@ -128,13 +128,11 @@ public record Vm(
     }
 
     /**
-     * What it has, or had, beside the server that runs it.
-     *
-     * @param secondarySearch of a second server
-     * @param mirror below level SYSTEM: keeps a copy of the mirrored disks that gets every write
-     *     before the guest hears that it was written; never runs the guest by itself
-     * @param terminatingReplicas rights that lost or were given up, and of which something may still run: never
-     *     heard, never to be promoted
+     * The VM's additional replicas on other servers.
+     * @param mirror the replica that keeps a copy of the mirrored disks if the VM does not use
+     * lockstep. It receives every write before the write is acknowledged to the guest
+     * @param terminatingReplicas replicas that were dropped from a pair but may still be running.
+     * Their requests to continue alone are ignored, and they are never promoted
      */
     @RecordBuilder
     public record PeerState(@WireName("pursuit") SecondarySearch secondarySearch, Optional<RunRight> mirror, @WireName("ending") List<RunRight> terminatingReplicas)
@@ -144,15 +142,14 @@ public record Vm(
         }
     }
 
-    /** What is wrong with a VM, or was when it last failed, until it is well again. */
+    /** The VM's current problem or the cause of its last failure, kept until the VM recovers. */
     public record Problem(Instant since, @WireName("what") String description) {}
 
     /**
-     * How a VM that should be on two servers and is not looks for the second one.
-     *
-     * @param failures pairs in a row that came to nothing; one in lockstep counts until it has
-     *     lasted a while
-     * @param refusals why no other server takes its copy, or did not the last time
+     * The state of the search for a server that can host the VM's secondary or mirror.
+     * @param failures the number of consecutive failed pairings. A lockstep pair must be stable for
+     * a while before the count is reset
+     * @param refusals why each server refused at the last attempt
      */
     public record SecondarySearch(int failures, List<PlacementRefusal> refusals) {
         public static final SecondarySearch NONE = new SecondarySearch(0, List.of());
@@ -163,18 +160,16 @@ public record Vm(
     }
 
     /**
-     * A VM that has just been created.
-     *
-     * @param lastEpoch the newest epoch of an earlier VM of that name
+     * Returns a new VM.
+     * @param lastEpoch the latest epoch of an earlier VM with the same name
      */
     public static Vm create(VmSpec spec, DesiredState desired, Epoch lastEpoch) {
         return create(spec, desired, lastEpoch, List.of());
     }
 
     /**
-     * A VM that has just been created where there were others of its name.
-     *
-     * @param orphanedDisks of the earlier ones
+     * Returns a new VM whose name was used before.
+     * @param orphanedDisks the disks that earlier VMs with this name left behind
      */
     static Vm create(VmSpec spec, DesiredState desired, Epoch lastEpoch, List<OrphanedDisks> orphanedDisks) {
         return new Vm(
@@ -186,7 +181,7 @@ public record Vm(
                 Optional.empty());
     }
 
-    // --- Its parts' components, for those who do not care where they stand ---------------------
+    // --- Shortcuts to nested components ---
 
     public VmSpec spec() {
         return intent.spec();
@@ -240,18 +235,21 @@ public record Vm(
         return peerState.terminatingReplicas();
     }
 
-    // --- What it wants -------------------------------------------------------------------------
+    // --- Desired state ---
 
     public boolean shouldRun() {
         return desired() == DesiredState.RUNNING && !deleting();
     }
 
-    /** Whether it is to go on elsewhere, as somebody asked. */
+    /** Returns whether a migration to a server other than {@code server} was requested. */
     public boolean shouldMigrateFrom(ServerName server) {
         return migrationTarget().filter(target -> !target.equals(server)).isPresent();
     }
 
-    /** While this holds, the VM gives up its second copy and gets no new one (safety.md 30). */
+    /**
+     * Returns whether the disks are being enlarged. During that time, the VM drops its second disk
+     * copy and gets no replacement (safety.md 30).
+     */
     public boolean isGrowing() {
         return intent.growing();
     }
@@ -264,12 +262,11 @@ public record Vm(
         return withIntent(intent.withMigrationTarget(migrationTarget));
     }
 
-    /** Whether it should run on two servers. */
     public boolean needsLockstep() {
         return shouldRun() && spec().level() == ProtectionLevel.SYSTEM;
     }
 
-    /** Whether another server should have a copy of its disks, which gets every write. */
+    /** Returns whether another server should keep a synchronous copy of the VM's disks. */
     public boolean needsMirror() {
         return shouldRun()
                 && spec().level() != ProtectionLevel.SYSTEM
@@ -277,22 +274,19 @@ public record Vm(
                 && !spec().isPinned();
     }
 
-    /** What its level asks of a second server. */
+    /** Returns the role of the second server at the VM's protection level. */
     public PairPurpose pairPurpose() {
         return needsMirror() ? PairPurpose.MIRROR : PairPurpose.LOCKSTEP;
     }
 
-    /** What a raise to that begins with. */
     public SyncStage firstSyncStage() {
         return SyncStage.firstFor(pairPurpose());
     }
 
-    /** Whether a second server is to be looked for when it runs on one. */
     public boolean needsSecondServer() {
         return mirror().isEmpty() && (needsLockstep() || needsMirror());
     }
 
-    /** The VM with another specification, and with what that does to its disks. */
     Vm withSpecAndDisks(VmSpec newSpec, Set<ServerName> upToDateServers, DiskHistory diskHistory) {
         return withSpec(newSpec).withDiskState(new DiskState(upToDateServers, diskHistory));
     }
@@ -309,7 +303,9 @@ public record Vm(
         return assumingLevel(level).withPeerState(peerState.withSecondarySearch(SecondarySearch.NONE));
     }
 
-    /** What it would want at that level; never stored. */
+    /**
+     * Returns this VM as if it had the given level, for what-if checks. The result is never stored.
+     */
     public Vm assumingLevel(ProtectionLevel level) {
         return withSpec(spec().atLevel(level));
     }
@@ -319,7 +315,7 @@ public record Vm(
                 new Intent(spec(), desired, deleting, Optional.empty(), isGrowing(), Optional.empty()));
     }
 
-    // --- How it goes ---------------------------------------------------------------------------
+    // --- Epoch, failures and failovers ---
 
     public Vm with(Epoch grantedEpoch) {
         return withEpoch(grantedEpoch);
@@ -345,13 +341,13 @@ public record Vm(
         return withFailureHistory(new FailureHistory(failures(), failoverCount(), Optional.empty(), recentReports));
     }
 
-    // --- Its disks -----------------------------------------------------------------------------
+    // --- Disks ---
 
     public Vm withRunRecorded() {
         return withDiskState(diskState.withDiskHistory(diskHistory().withRunRecorded()));
     }
 
-    /** The newest bytes of its own disks are only there, and in its mirror, from here on. */
+    /** Records that only the given servers and the VM's mirror have up-to-date disks. */
     public Vm withUpToDateDisksOn(ServerName... servers) {
         var upToDateServers = new TreeSet<>(Comparator.comparing(ServerName::value));
         upToDateServers.addAll(List.of(servers));
@@ -363,7 +359,6 @@ public record Vm(
         return withDiskState(diskState.withUpToDateServers(upToDateServers));
     }
 
-    /** Whether no other server has the newest bytes of its disks. */
     public boolean isUpToDateOnlyOn(ServerName server) {
         return upToDateServers().equals(Set.of(server));
     }
@@ -373,8 +368,9 @@ public record Vm(
     }
 
     /**
-     * Who lends it disks: its own missed a write, and the guest goes on over its mirror's, which
-     * alone are the newest.
+     * Returns the mirror if the guest is running on the mirror's disks ("borrowing" them). That
+     * happens after the local disks miss a write, which leaves the mirror with the only up-to-date
+     * copy.
      */
     public Optional<RunRight> diskLender() {
         return mirror().filter(mirror -> isUpToDateOnlyOn(mirror.server()));
@@ -384,17 +380,22 @@ public record Vm(
         return withUpToDateServers(Set.of(mirror.server())).withMirror(mirror);
     }
 
-    /** Until now its guest may have written there, or to what it borrows. */
+    /**
+     * Records that the guest may have written to the disks on {@code server}. Changes nothing if
+     * the guest was running on its mirror's disks.
+     */
     Vm withPossibleWritesOn(ServerName server) {
         return diskLender().isPresent() ? this : withUpToDateDisksOn(server);
     }
 
-    /** Its copy is as good as ever, but gets no further write. */
+    /**
+     * Removes the mirror. Its disk copy remains marked up to date, but receives no further writes.
+     */
     public Vm withoutMirror() {
         return withPeerState(peerState.withMirror(Optional.empty()));
     }
 
-    // --- Its second server ---------------------------------------------------------------------
+    // --- Second server ---
 
     public Vm withTerminatingReplica(RunRight runRight) {
         return terminatingReplicas().contains(runRight)

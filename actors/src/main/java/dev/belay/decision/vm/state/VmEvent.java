@@ -22,44 +22,56 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
-/** What happened to one VM, as stored for ever. */
+/**
+ * The events of a VM's event-sourced entity. A {@link RunRight} identifies a replica, which is the
+ * VM's process on one server. The primary replica may be paired with a lockstep secondary (a live
+ * copy of the guest) or a mirror (a copy of only the disks). When a pair splits, the winner
+ * continues alone ("solo") and the loser is terminated.
+ */
 public sealed interface VmEvent extends JournalEvent {
     record VmCreated(Instant at, VmSpec spec, DesiredState desired) implements VmEvent {}
 
     /**
-     * The VM that was just created goes on with the mirrored disks of an earlier one.
-     *
-     * @param from that one's name, if it is another
+     * The newly created VM took over the mirrored disks of an earlier VM.
+     * @param from the earlier VM's name, if it differs
      */
     record DisksInherited(Instant at, @WireName("remains") OrphanedDisks orphanedDisks, Optional<VmName> from) implements VmEvent {}
 
-    /** It is as {@code spec} says from here on; a guest sees of that what was possible. */
+    /**
+     * The VM's spec was replaced. A running guest sees only the changes that can be applied live.
+     */
     record SpecChanged(Instant at, VmSpec spec) implements VmEvent {}
 
     @WireName("DesireChanged") record DesiredStateChanged(Instant at, DesiredState desired, boolean deleting) implements VmEvent {}
 
-    /** The VM is to go on on this server; empty: wherever it is. */
+    /** A migration to the given server was requested. An empty target withdraws the request. */
     @WireName("MoveAsked") record MigrationRequested(Instant at, Optional<ServerName> to) implements VmEvent {}
 
-    /** The VM is to be powered off and reverted. */
+    /** The user asked to power off the VM and roll its disks back to the images in {@code spec}. */
     record RevertRequested(Instant at, VmSpec spec, boolean start) implements VmEvent {}
 
     /** The requested revert has taken effect: the next start creates the disks from images. */
     record VmReverted(Instant at) implements VmEvent {}
 
-    /** The running instance has to grow its disks to the sizes in the specification. */
+    /** The running replica has to grow its disks to the sizes in the spec. */
     record DiskGrowthBegan(Instant at) implements VmEvent {}
 
     record DiskGrowthEnded(Instant at) implements VmEvent {}
 
-    /** Planned changes wait until this job or its disk copy has ended. */
+    /**
+     * A job started reading one server's copy of the disks. Planned changes to the VM wait until
+     * the job ends or that server's replica terminates.
+     */
     record DiskJobBegan(Instant at, DiskJob job) implements VmEvent {}
 
     record DiskJobEnded(Instant at, DiskJob job) implements VmEvent {}
 
     record LevelChanged(Instant at, ProtectionLevel level) implements VmEvent {}
 
-    /** A server is asked to take it; {@code refusals}: what others, or it, said before. */
+    /**
+     * A server was asked to host the VM.
+     * @param refusals the refusals so far, possibly including an earlier refusal by the candidate
+     */
     record PlacementTried(Instant at, ServerName candidate, List<PlacementRefusal> refusals)
             implements VmEvent {
         public PlacementTried {
@@ -73,7 +85,10 @@ public sealed interface VmEvent extends JournalEvent {
         }
     }
 
-    /** Who may run it from here on: the one test-and-set on which everything rests. */
+    /**
+     * A server was granted the right to run the VM. Committing this event is the atomic
+     * test-and-set that prevents the VM from running twice.
+     */
     @WireName("RightGranted") record RunRightGranted(Instant at, @WireName("right") RunRight runRight) implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
@@ -82,10 +97,10 @@ public sealed interface VmEvent extends JournalEvent {
     }
 
     /**
-     * A server is asked to keep memory for the second of a pair, or to go on with the VM, or room
+     * A server was asked to reserve capacity: memory for a secondary or a migration, or disk space
      * for a mirror.
-     *
-     * @param firstStageOverride what the raise begins with when that is not what the VM's level asks for
+     * @param firstStageOverride the first sync stage, if it is not the default for the VM's
+     * protection level
      */
     record PairingTried(
             Instant at, ServerName candidate, List<PlacementRefusal> refusals, @WireName("instead") Optional<SyncStage> firstStageOverride)
@@ -99,14 +114,16 @@ public sealed interface VmEvent extends JournalEvent {
         }
     }
 
-    /** It stays on one server for now. */
+    /** No second server is available, so the VM stays on a single server for now. */
     @WireName("NoPartnerFound") record NoPeerFound(Instant at, List<PlacementRefusal> refusals) implements VmEvent {
         public NoPeerFound {
             refusals = List.copyOf(refusals);
         }
     }
 
-    /** A second server may hold a copy of it; it is worth nothing before lockstep. */
+    /**
+     * A second server was granted a run right. Its replica is unusable until the sync completes.
+     */
     record PairGranted(Instant at, RunRight primary, RunRight secondary)
             implements VmEvent, GuardedEvent {
         @Override
@@ -118,7 +135,7 @@ public sealed interface VmEvent extends JournalEvent {
     @WireName("RaiseProgressed") record SyncProgressed(Instant at, RunRight secondary, SyncStage stage, int percent)
             implements VmEvent {}
 
-    /** From here on both servers have all that the outside world has seen. */
+    /** From now on, both servers have all guest state that clients have observed. */
     record LockstepReached(Instant at, RunRight primary, RunRight secondary)
             implements VmEvent, GuardedEvent {
         @Override
@@ -128,17 +145,16 @@ public sealed interface VmEvent extends JournalEvent {
     }
 
     /**
-     * A pair that did not come to be is given up; the secondary is to be ended.
-     *
-     * @param skipSolo the primary need not be told: it is an ordinary replica already, or is to end
-     *     too. Otherwise it is told to become one
+     * A pair was abandoned before its sync completed, and the secondary must be terminated.
+     * @param skipSolo true if the primary is already standalone or is also being terminated, so
+     * that it need not be told to continue alone
      */
     @WireName("PairEnded") record PairAborted(Instant at, RunRight primary, RunRight secondary, @WireName("why") String reason, @WireName("plain") boolean skipSolo)
             implements VmEvent {}
 
     /**
-     * From here on the holder's copy of the disks is as new as the primary's: no write is
-     * acknowledged that has not reached both (safety.md 2).
+     * The mirror's disk copy is up to date. From now on, a write is acknowledged only after it has
+     * reached both copies (safety.md 2).
      */
     record MirrorReached(Instant at, RunRight primary, @WireName("holder") RunRight mirror)
             implements VmEvent, GuardedEvent {
@@ -149,8 +165,8 @@ public sealed interface VmEvent extends JournalEvent {
     }
 
     /**
-     * The primary's own disks miss a write, which nobody was told is written: they are outdated,
-     * and the guest goes on over the holder's copy.
+     * A write failed on the primary's local disks and has not been acknowledged to the guest yet.
+     * The local disks are now outdated, and the guest continues on the mirror's copy.
      */
     @WireName("OwnDiskLeft") record LocalDisksOutdated(Instant at, RunRight primary, @WireName("holder") RunRight mirror, @WireName("why") String reason)
             implements VmEvent, GuardedEvent {
@@ -160,13 +176,13 @@ public sealed interface VmEvent extends JournalEvent {
         }
     }
 
-    /** The primary writes no more. Both copies have all that was acknowledged. */
+    /** The primary has stopped writing. Both copies contain all acknowledged writes. */
     record MirrorEnded(Instant at, RunRight primary, @WireName("holder") RunRight mirror, @WireName("why") String reason)
             implements VmEvent {}
 
     /**
-     * Of two in lockstep one goes on and has the newest bytes from here on; the other one never
-     * runs again (safety.md 5). Or the primary goes on without its mirror, likewise.
+     * The winner continues without its lockstep peer or mirror, and now has the only up-to-date
+     * disks. The loser never runs again (safety.md 5).
      */
     record SoloGranted(Instant at, RunRight winner, RunRight loser, @WireName("why") String reason)
             implements VmEvent, GuardedEvent {
@@ -179,13 +195,13 @@ public sealed interface VmEvent extends JournalEvent {
     record SoloReached(Instant at, RunRight winner) implements VmEvent {}
 
     /**
-     * Both servers of a pair are lost: the secondary is given up, and the VM starts anew from
-     * either copy once it is proved that nothing of the primary runs.
+     * Both servers of a pair were lost. The secondary is abandoned, and the VM restarts from either
+     * disk copy once the primary is proved to have terminated.
      */
     record PairLost(Instant at, RunRight primary, RunRight secondary, @WireName("why") String reason)
             implements VmEvent {}
 
-    /** Nothing of a replica that lost or was given up runs any more. */
+    /** A replica has terminated after it was dropped from its pair. */
     record LoserEnded(Instant at, @WireName("right") RunRight runRight, @WireName("why") String reason) implements VmEvent {}
 
     record VmStarted(Instant at, @WireName("right") RunRight runRight, String detail) implements VmEvent {}
@@ -193,31 +209,35 @@ public sealed interface VmEvent extends JournalEvent {
     record StopBegan(Instant at, @WireName("right") RunRight runRight, boolean kill, @WireName("elsewhere") boolean restartElsewhere, @WireName("why") String reason)
             implements VmEvent {}
 
-    /** Nothing of this right runs any more; {@code failed}: against the user's wish. */
+    /**
+     * The replica has terminated.
+     * @param failed whether the termination was unintended
+     */
     record ReplicaEnded(Instant at, @WireName("right") RunRight runRight, @WireName("why") String reason, boolean failed)
             implements VmEvent {}
 
     /**
-     * Nothing of this right runs any more, and its guest never did: the newest bytes are where they
-     * were before. {@code failed}: against the user's wish.
+     * The replica terminated before its guest ran, so the set of up-to-date disk copies is
+     * unchanged.
+     * @param failed whether the termination was unintended
      */
     record StartFailed(Instant at, @WireName("right") RunRight runRight, @WireName("why") String reason, boolean failed) implements VmEvent {}
 
-    /** Its guest was shut down from inside, and stays off. */
+    /** The guest powered itself off, and the VM stays stopped. */
     @WireName("GuestSwitchedOff") record GuestPoweredOff(Instant at, @WireName("right") RunRight runRight) implements VmEvent {}
 
     /**
-     * Its guest runs and is of no use, or it stands and waits.
-     *
-     * @param description for people; goes on from "web:"
+     * The guest is running but unusable, or is paused and waiting.
+     * @param description the text that is displayed to users after the VM's name
      */
     @WireName("TroubleBegan") record ProblemBegan(Instant at, @WireName("right") RunRight runRight, @WireName("what") String description) implements VmEvent {}
 
-    /** Its guest is well again. */
+    /** The guest has recovered. */
     @WireName("TroubleEnded") record ProblemEnded(Instant at, @WireName("right") RunRight runRight) implements VmEvent {}
 
     record BackOffBegan(Instant at, @WireName("last") RunRight lastRunRight, @WireName("pause") Duration delay) implements VmEvent {}
 
+    /** The VM has run long enough for its count of consecutive failures to be reset. */
     @WireName("VmSettled") record VmStabilized(Instant at, Epoch epoch) implements VmEvent {}
 
     record FailoverBegan(Instant at, int number, String cause, @WireName("lost") RunRight lostReplica, boolean fencing)
@@ -229,7 +249,7 @@ public sealed interface VmEvent extends JournalEvent {
         }
     }
 
-    /** The proof came: nothing of the lost right runs. */
+    /** Fencing has proved that the lost replica is no longer running. */
     record LossProved(Instant at, @WireName("lost") RunRight lostReplica, FencingProof proof) implements VmEvent {}
 
     record FailoverEnded(Instant at, Failover report) implements VmEvent {}

@@ -28,19 +28,28 @@ import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** How events make a VM's state: live and at replay the same, free of rules. */
+/**
+ * Applies events to a VM's state. This class does not validate business rules, so live processing
+ * and replay always give the same result. See {@link VmEvent} for the terminology.
+ */
 public final class VmEventHandler {
     public static final VmState INITIAL_STATE = new Absent(Epoch.NONE);
 
-    /** So many failures at most are held against a VM that reached lockstep. */
+    /**
+     * The maximum number of failed pairings that are remembered after a VM restarts or reaches
+     * lockstep.
+     */
     private static final int MAX_CARRIED_OVER_FAILURES = 4;
 
-    /** Why a VM is off whose guest was shut down from inside. */
     public static final String POWERED_OFF_REASON = "the guest powered off";
 
     private VmEventHandler() {}
 
-    /** Exhaustive over events. One that does not fit means that a stored history is damaged. */
+    /**
+     * Returns the state after the event.
+     * @throws IllegalStateException if the event is not valid in this state, which means that the
+     * stored history is corrupt
+     */
     public static VmState apply(VmState state, VmEvent event) {
         if (event instanceof VmEvent.VmCreated(_, var spec, var desired)) {
             if (!(state instanceof Absent(var lastEpoch, var orphanedDisks))) {
@@ -55,7 +64,7 @@ public final class VmEventHandler {
         return withoutOrphanedJobs(clearFinishedMigration(applyToExistingVm(present, event)));
     }
 
-    /** A job ends with the disk copy that it reads. */
+    /** Removes the jobs whose replica is no longer in service. */
     private static VmState withoutOrphanedJobs(VmState state) {
         return state instanceof Present present && !present.vm().jobs().isEmpty()
                 ? retainJobs(present, job -> RunRights.isInService(present, job.replica()))
@@ -66,7 +75,7 @@ public final class VmEventHandler {
         return withVm(state, state.vm().withJobs(state.vm().jobs().stream().filter(filter).toList()));
     }
 
-    /** A VM that was to go on elsewhere may go anywhere once it is there, or runs no more. */
+    /** Clears the migration target once the VM has arrived there or is no longer running. */
     private static VmState clearFinishedMigration(VmState state) {
         if (!(state instanceof Present present) || present.vm().migrationTarget().isEmpty()) {
             return state;
@@ -104,14 +113,15 @@ public final class VmEventHandler {
                         ? new Waiting(updatedVm, List.of())
                         : withVm(state, updatedVm);
             }
-            // What kept it from leaving before is tried again.
+            // A new request resets the search for a second server, so that earlier refusals are
+            // forgotten.
             case VmEvent.MigrationRequested(_, var to) ->
                     withVm(
                             state,
                             to.isPresent()
                                     ? vm.withMigrationTarget(to).withSecondarySearch(0, List.of())
                                     : vm.withMigrationTarget(to));
-            // Which second server was asked does not matter any more.
+            // Abandon any pending pairing, because it was requested for the old protection level.
             case VmEvent.LevelChanged(_, var level) ->
                     state instanceof Pairing pairing
                             ? new Running(vm.with(level), pairing.runRight())
@@ -133,7 +143,8 @@ public final class VmEventHandler {
             case VmEvent.PlacementTried(_, var candidate, var refusals) ->
                     new Placing(vm, candidate, refusals);
             case VmEvent.NoServerFound(_, var refusals) -> new Waiting(vm, refusals);
-            // Where the newest bytes are changes only once its guest may have run (safety.md 20).
+            // Do not mark any disk copy as outdated yet, because the guest may never start
+            // (safety.md 20).
             case VmEvent.RunRightGranted(_, var runRight) ->
                     new Starting(vm.with(runRight.epoch()).withProblem(Optional.empty()), runRight);
             case VmEvent.VmStarted(_, var runRight, _) ->
@@ -223,8 +234,9 @@ public final class VmEventHandler {
     }
 
     /**
-     * A start that is not answered, and now never will be, may have written. Snapshots of an
-     * earlier version do not say where a local disk is.
+     * Assumes that the guest wrote to its disks if its server was fenced before confirming the VM's
+     * start. This also records the server of a local disk, because snapshots from earlier versions
+     * lack that information.
      */
     private static Vm recordPossibleWrites(Present state, boolean fencing, RunRight lostReplica) {
         boolean isDiskLocationUncertain =
@@ -272,14 +284,16 @@ public final class VmEventHandler {
                             countMirrorAttempt(vm.withMirror(mirror).withUpToDateDisksOn(primary.server())), primary);
             case VmEvent.LocalDisksOutdated(_, var primary, var mirror, _) ->
                     new Running(vm.withDisksBorrowedFrom(mirror), primary);
-            // While a proof is waited for it ends first; nothing that was lost lives by it.
+            // During a failover, the mirror is dropped while the lost server is still being fenced.
+            // Unlike a lockstep peer, a mirror cannot keep the lost replica running, so there is no
+            // need to wait for it to terminate.
             case VmEvent.MirrorEnded(_, _, var mirror, _) ->
                     withVm(
                             state,
                             state instanceof FailingOver
                                     ? vm.withoutMirror()
                                     : vm.withoutMirror().withTerminatingReplica(mirror));
-            // The secondary has the only good disks, so it is not given up.
+            // The secondary has the only up-to-date disks, so it must not be terminated.
             case VmEvent.PairAborted(_, var primary, var secondary, var reason, _)
                     when hasEpoch(vm.diskLender(), secondary.epoch()) ->
                     new Running(
@@ -298,7 +312,7 @@ public final class VmEventHandler {
             }
             case VmEvent.SoloGranted(_, var winner, var loser, _) ->
                     new GoingSolo(
-                            // A VM that was migrated has found what it looked for.
+                            // A completed migration ends the search for a second server.
                             (state instanceof Syncing ? vm.withSecondarySearch(0, List.of()) : vm)
                                     .withoutMirror()
                                     .withUpToDateDisksOn(winner.server())
@@ -314,8 +328,8 @@ public final class VmEventHandler {
     }
 
     /**
-     * After a new start no more failures than these are held against the VM, so that it is tried at
-     * least once more to have it leave, or join another server.
+     * Caps the count of failed pairings after a start, so that migration or pairing is attempted at
+     * least once more.
      */
     private static Vm capPairingFailures(Vm vm) {
         var search = vm.secondarySearch();
@@ -323,14 +337,18 @@ public final class VmEventHandler {
     }
 
     /**
-     * A pair counts as a failure until it has lasted a while; but what came so far may soon come so
-     * far again.
+     * Counts a new lockstep pair as a failed pairing until the pair has been stable for a while, so
+     * that a pair that keeps splitting is retried with a backoff. The count is capped, because a VM
+     * that reached lockstep once is likely to reach it again.
      */
     private static Vm countLockstepAttempt(Vm vm) {
         return vm.withSecondarySearch(Math.min(vm.secondarySearch().failures() + 1, MAX_CARRIED_OVER_FAILURES), List.of());
     }
 
-    /** A mirror says nothing of lockstep, which may have failed more often. */
+    /**
+     * Counts a new mirror as a failed pairing, as {@link #countLockstepAttempt} does. The cap never
+     * lowers the count here, because a working mirror does not show that lockstep would succeed.
+     */
     private static Vm countMirrorAttempt(Vm vm) {
         return vm.withSecondarySearch(
                 Math.max(vm.secondarySearch().failures(), countLockstepAttempt(vm).secondarySearch().failures()), List.of());

@@ -10,12 +10,15 @@ import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.util.List;
 
-/** Where a VM stands. One sentence per state, in the words that operators see. */
+/**
+ * The lifecycle state of a VM. A {@link RunRight} identifies a replica, which is the VM's process
+ * on one server.
+ */
 public sealed interface VmState {
     /**
-     * There is no VM of this name; epochs of an earlier one are never used again.
-     *
-     * @param orphanedDisks of earlier ones, the latest first
+     * No VM has this name.
+     * @param lastEpoch the latest epoch of an earlier VM with this name; epochs are never reused
+     * @param orphanedDisks the disks that earlier VMs left behind, latest first
      */
     record Absent(@WireName("last") Epoch lastEpoch, @WireName("remains") List<OrphanedDisks> orphanedDisks) implements VmState {
         public Absent {
@@ -32,33 +35,32 @@ public sealed interface VmState {
         Vm vm();
     }
 
-    /** Not running, as desired. */
+    /** The VM is stopped, as the user requested. */
     record Stopped(Vm vm) implements Present {}
 
-    /** Should run, but no server can take it now. */
+    /** The VM should run, but no server can currently host it. */
     record Waiting(Vm vm, List<PlacementRefusal> refusals) implements Present {
         public Waiting {
             refusals = List.copyOf(refusals);
         }
     }
 
-    /** A server is asked to keep memory for it. */
+    /** A server has been asked to reserve memory for the VM. */
     record Placing(Vm vm, ServerName candidate, List<PlacementRefusal> refusals) implements Present {
         public Placing {
             refusals = List.copyOf(refusals);
         }
     }
 
-    /** A server has the right to run it and was told to start it. */
+    /** A server has received a run right and has been instructed to start the VM. */
     record Starting(Vm vm, @WireName("right") RunRight runRight) implements Present {}
 
-    /** Runs. */
+    /** The VM runs on a single server, possibly with a disk mirror on another. */
     record Running(Vm vm, @WireName("right") RunRight runRight) implements Present {}
 
     /**
-     * Runs, and a second server is asked to keep memory for a copy of it.
-     *
-     * @param firstStage what the raise begins with
+     * The VM is running, and a second server has been asked to reserve capacity for a replica.
+     * @param firstStage the stage at which the sync will begin
      */
     record Pairing(
             Vm vm, @WireName("right") RunRight runRight, ServerName candidate, List<PlacementRefusal> refusals, @WireName("first") SyncStage firstStage)
@@ -67,7 +69,7 @@ public sealed interface VmState {
             refusals = List.copyOf(refusals);
         }
 
-        /** For what the VM's level asks for. */
+        /** Uses the first sync stage of the VM's protection level. */
         public Pairing(Vm vm, RunRight runRight, ServerName candidate, List<PlacementRefusal> refusals) {
             this(vm, runRight, candidate, refusals, vm.firstSyncStage());
         }
@@ -78,8 +80,8 @@ public sealed interface VmState {
     }
 
     /**
-     * Runs on the primary, and the secondary gets its disks, its memory or both. The secondary is
-     * worth nothing yet (safety.md 22).
+     * The VM runs on the primary while its disks, memory or both are copied to the secondary. The
+     * secondary is unusable until the sync completes (safety.md 22).
      */
     record Syncing(Vm vm, RunRight primary, RunRight secondary, SyncStage stage, int percent)
             implements Present {
@@ -88,21 +90,24 @@ public sealed interface VmState {
         }
     }
 
-    /** Runs on two servers, either of which can go on alone. */
+    /** The VM runs on two servers in lockstep. Either server can continue alone. */
     record Lockstep(Vm vm, RunRight primary, RunRight secondary) implements Present {}
 
-    /** Was on two servers; the winner is told to go on alone. */
+    /**
+     * The VM's two replicas have separated. The winner has been instructed to continue alone, and
+     * the loser must terminate.
+     */
     record GoingSolo(Vm vm, RunRight winner, RunRight loser) implements Present {}
 
-    /** Is being stopped; what follows depends on what the user desires by then. */
+    /** The VM is being stopped. Afterward, its desired state determines whether it starts again. */
     record Stopping(Vm vm, @WireName("right") RunRight runRight, boolean kill, @WireName("elsewhere") boolean restartElsewhere) implements Present {}
 
-    /** Its server is lost: it waits for the proof that nothing runs there any more. */
+    /** The VM's server is lost, and the VM waits for proof that the server no longer runs it. */
     record FailingOver(Vm vm, @WireName("lost") RunRight lostReplica) implements Present {}
 
     /**
-     * Failed to run and starts again on the same server after a pause. {@code lastRunRight}: what ran, and
-     * runs no more.
+     * The VM failed and will restart on the same server after a delay.
+     * @param lastRunRight identifies the replica that terminated
      */
     record BackingOff(Vm vm, @WireName("last") RunRight lastRunRight, @WireName("pause") Duration delay) implements Present {}
 }

@@ -1,4 +1,4 @@
-/** A VM's states, the events that change them, and the right to run it. */
+/** A VM's states, the events that change them, and queries about which servers may run the VM. */
 @NullMarked
 package dev.belay.decision.vm.state;
 

@@ -17,19 +17,25 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Whether the failure of the server that runs a VM is covered, and if not, what is missing. */
+/**
+ * Determines whether a VM could fail over if its server failed, and explains any obstacle to the
+ * user. A {@link RunRight} identifies a replica, which is the VM's process on one server.
+ */
 final class FailoverCoverage {
     private FailoverCoverage() {}
 
     /**
-     * Whether it is known that the replica runs: its server answers, and has not started anew
-     * since.
+     * Returns whether the replica's server responds and has not restarted since the replica
+     * started.
      */
     static boolean isStatusCurrent(RunRight runRight, ClusterView view) {
         return staleReason(runRight, view).isEmpty();
     }
 
-    /** Why nobody knows whether the replica still runs; goes on from "server alpha, which". */
+    /**
+     * Returns why the replica's recorded status may be stale. The text describes its server, as in
+     * "has since restarted".
+     */
     static Optional<String> staleReason(RunRight runRight, ClusterView view) {
         var server = view.server(runRight.server());
         if (server.filter(serverView -> serverView.incarnation().isAfter(runRight.incarnation())).isPresent()) {
@@ -38,7 +44,10 @@ final class FailoverCoverage {
         return server.filter(serverView -> !serverView.acceptsWork()).map(_ -> "is not responding to this node");
     }
 
-    /** Whether another server could take the VM now, with all that runs beside it. */
+    /**
+     * Returns whether another server could host the VM, even if all VMs of its server failed over
+     * together.
+     */
     static boolean hasFailoverTarget(Present state, RunRight runRight, ClusterView view) {
         var refusals = List.of(new PlacementRefusal(runRight.server(), "the VM is already running there", true));
         return ServerEligibility.bestServerAllowingQuarantine(state.vm(), view, refusals).isPresent()
@@ -49,7 +58,7 @@ final class FailoverCoverage {
         return Optional.ofNullable(view.shortages().get(state.vm().spec().name()));
     }
 
-    /** What keeps the VM from starting elsewhere if its server fails. */
+    /** Explains why the VM could not start elsewhere if its server failed. */
     static String describeMissingTarget(Present state, ServerName currentServer, ClusterView view) {
         var shortage = shortage(state, view);
         if (shortage.isPresent()) {
@@ -69,7 +78,7 @@ final class FailoverCoverage {
                         .formatted(joinRefusals(ServerEligibility.refusalsOfOtherServers(state.vm(), view, currentServer)));
     }
 
-    /** Why the server with the copy of its disks could not start the VM. */
+    /** Explains why the mirror's server could not start the VM. */
     static String describeMirrorObstacle(Running state, ClusterView view) {
         return shortage(state, view).isPresent()
                 ? describeMissingTarget(state, state.runRight().server(), view)
@@ -90,18 +99,18 @@ final class FailoverCoverage {
         return names.isEmpty() ? last : String.join(", ", names) + " and " + last;
     }
 
+    /** Returns a warning if an operator has disarmed (suspended) automatic failover. */
     static String disarmedWarning(ClusterView view) {
         return view.disarmPeriod()
                 .map(disarmPeriod -> " Not protected, because " + disarmPeriod.describe() + ".")
                 .orElse("");
     }
 
-    /** Whether too few voters would be left to start the VM elsewhere. */
     static boolean wouldLoseQuorum(RunRight runRight, ClusterView view) {
         return !view.votes().canLose(runRight.server());
     }
 
-    /** What comes of it if one of these servers fails, as too few voters would be left. */
+    /** Returns a warning if losing any of these replicas' servers would break the quorum. */
     static String quorumWarning(ClusterView view, RunRight... replicas) {
         return Stream.of(replicas)
                 .flatMap(runRight -> view.votes().quorumLossWarning(runRight.server()).stream())
@@ -110,7 +119,6 @@ final class FailoverCoverage {
                 .orElse("");
     }
 
-    /** Why the VM does not run on two servers, and what comes next. */
     static String describeMissingSecondServer(Vm vm, ClusterView view) {
         var refusals = vm.secondarySearch().refusals();
         boolean wasSyncAttempted = refusals.isEmpty() || !ServerEligibility.reportedRefusals(refusals).isEmpty();
@@ -140,7 +148,6 @@ final class FailoverCoverage {
                 .collect(Collectors.joining("; "));
     }
 
-    /** Takes away the full stop, as our own sentence goes on. */
     static String stripTrailingPeriod(String text) {
         return text.endsWith(".") ? text.substring(0, text.length() - 1) : text;
     }

@@ -35,15 +35,16 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What is still on a server that is to be empty, or left it and runs nowhere yet, in plain words
- * for whoever waits for it.
- *
- * @param inProgress it leaves by itself; otherwise it stays until somebody does something about it
+ * The user-facing status of a VM while its server is evacuated for maintenance. The evacuation is
+ * complete once every VM has left the server and is running elsewhere.
+ * @param inProgress true if the VM will leave without intervention; false if an operator has to act
  */
 public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgress, @WireName("why") String reason) {
 
     /**
-     * @param maintenance the server's maintenance, which is newer than what the view has of it
+     * Returns the status of each VM that the server's evacuation is waiting for.
+     * @param maintenance the server's maintenance settings, which are more recent than those in the
+     * view
      */
     public static List<VmEvacuationStatus> of(
             Registered server, Maintenance maintenance, List<Present> vms, ClusterView view) {
@@ -62,10 +63,7 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
         return List.copyOf(statuses);
     }
 
-    /**
-     * VMs that should be on two servers, with all or with their disks, and are on one, because this
-     * one takes no second copy.
-     */
+    /** Returns the VMs that have no secondary or mirror because this server is in maintenance. */
     public static List<VmName> unprotectedVms(ServerName server, List<Present> vms) {
         return vms.stream()
                 .filter(vm ->
@@ -166,7 +164,6 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
         };
     }
 
-    /** What is told of a VM while another server gets a copy of its disks. */
     private static VmEvacuationStatus whileSyncingMirror(
             Vm vm, RunRight runRight, ServerName to, Maintenance maintenance, ClusterView view) {
         if (vm.needsLockstep()) {
@@ -201,7 +198,7 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                 : "no other server can accept a live migration: " + FailoverCoverage.joinRefusals(refusals);
     }
 
-    /** A VM that has left the server counts as moved only when it runs elsewhere. */
+    /** A VM that has left the server counts as evacuated only once it runs elsewhere. */
     private static Optional<VmEvacuationStatus> afterLeaving(ServerName server, Present state, ClusterView view) {
         boolean hasLeft =
                 state.vm().shouldRun()
@@ -302,7 +299,6 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                 : blockedUntilRestart(state.vm(), state.runRight(), view);
     }
 
-    /** What is told of a VM at level RESTART whose disks no other server has. */
     private static VmEvacuationStatus whileUnmirrored(Running state, Maintenance maintenance, ClusterView view) {
         var vm = state.vm().spec().name();
         var reason = "only this server has its disks. ";
@@ -315,7 +311,9 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                                 .formatted(migrationObstacle(state.vm(), state.runRight(), view)));
     }
 
-    /** A VM at level SYSTEM that runs on one server needs a second one to move. */
+    /**
+     * A VM that needs lockstep can migrate only by switching over to a secondary on another server.
+     */
     private static VmEvacuationStatus whileWithoutSecondary(Running state, ClusterView view) {
         var vm = state.vm().spec().name();
         var reason =
@@ -328,10 +326,10 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
                                 + " Stop the VM, or free up capacity for its secondary. --restart-vms does not apply to this VM");
     }
 
-    /** Whether the VM may still find a second server by itself. */
     private static boolean canStillFindSecondServer(Running state, ClusterView view) {
         var refusals = state.vm().secondarySearch().refusals();
-        // What only looks so from here is asked again, and looks the same, however often it failed.
+        // A retry can help if a server itself refused. If the servers were ruled out based on the
+        // cluster view, a retry gives the same result.
         boolean canRetrySucceed =
                 refusals.isEmpty()
                         || isOldReplicaTerminating(state, view)
@@ -341,8 +339,8 @@ public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgres
     }
 
     /**
-     * Whether an earlier copy is still being ended. It keeps the VM from that server for a moment
-     * only.
+     * Returns whether an earlier process of the VM is still terminating. Its server is then
+     * unavailable to the VM, but only briefly.
      */
     private static boolean isOldReplicaTerminating(Running state, ClusterView view) {
         return state.vm().terminatingReplicas().stream()

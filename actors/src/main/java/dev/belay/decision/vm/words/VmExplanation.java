@@ -36,23 +36,26 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** A VM's state in plain words: where it stands, why, and what the operator can do. */
+/**
+ * Builds the user-facing description of a VM's state, including its cause and what the operator can
+ * do.
+ */
 public final class VmExplanation {
     private VmExplanation() {}
 
-    /** How well the VM is covered against the next failure, measured by its own level. */
+    /** How well the VM is protected against the next failure, relative to its configured level. */
     public enum Protection {
-        /** A second server is getting its disks and memory. */
+        /** The VM is syncing to a second server. */
         SYNCING,
-        /** Not running, or nothing could take over. */
+        /** The VM is not running, or is starting, stopping or failing over. */
         UNPROTECTED,
-        /** The next failure that the level speaks of is covered. */
+        /** The VM is protected against the failures that its level covers. */
         PROTECTED,
-        /** Runs, but has trouble now, or would at the next failure; the explanation says why. */
+        /** The VM is running, but has a problem or is not protected against the next failure. */
         DEGRADED
     }
 
-    /** The state's name as the API and the CLI show it. */
+    /** Returns the state's name as the API and the CLI show it. */
     public static String name(VmState state) {
         return switch (state) {
             case Absent _ -> "Absent";
@@ -69,7 +72,10 @@ public final class VmExplanation {
         };
     }
 
-    /** A VM with trouble is not well protected, however many servers could take over. */
+    /**
+     * Returns the VM's protection status. A VM with a problem is degraded even if another server
+     * could take over.
+     */
     public static Protection protection(VmState state, ClusterView view) {
         var protection = failoverProtection(state, view);
         boolean isUnreachableForClients =
@@ -112,7 +118,10 @@ public final class VmExplanation {
         };
     }
 
-    /** Whether the VM is said to run on a server that does not answer, or has started anew. */
+    /**
+     * Returns whether the VM is recorded as running on a server that is unresponsive or has
+     * restarted.
+     */
     public static boolean isStatusStale(VmState state, ClusterView view) {
         return switch (state) {
             case Running s -> !FailoverCoverage.isStatusCurrent(s.runRight(), view);
@@ -153,7 +162,6 @@ public final class VmExplanation {
                 : "";
     }
 
-    /** Why a VM that is to start again failed the last time. */
     private static String describeLastFailure(VmState state) {
         return state instanceof Waiting || state instanceof Placing
                 ? ((Present) state)
@@ -166,7 +174,6 @@ public final class VmExplanation {
                 : "";
     }
 
-    /** What is sick on the server where the VM runs, and what comes of that. */
     private static String describeUnhealthyServer(VmState state, ClusterView view) {
         if (!(state instanceof Running s) || view.isInMaintenance(s.runRight().server())) {
             return "";
@@ -187,7 +194,7 @@ public final class VmExplanation {
                 : "The VM stays there, because no healthier server can accept a live migration.";
     }
 
-    /** Why the VM is to leave; goes on from "server alpha". */
+    /** Returns text to append to the server's name, such as ", which is being evacuated". */
     private static String departureSuffix(Present state, RunRight runRight, ClusterView view) {
         if (state.vm().shouldMigrateFrom(runRight.server())) {
             return ", with a migration requested to server " + state.vm().migrationTarget().orElseThrow();
@@ -326,7 +333,6 @@ public final class VmExplanation {
                         .formatted(state.runRight().server(), queuePosition);
     }
 
-    /** Whether the other server that ran the VM in lockstep is lost, too. */
     private static boolean isPeerServerLost(FailingOver state, ClusterView view) {
         return !state.vm().terminatingReplicas().isEmpty()
                 && view.server(state.vm().terminatingReplicas().getLast().server())
@@ -384,7 +390,7 @@ public final class VmExplanation {
                 .formatted(server, staleReason.get(), describeNextStep(state, server, view));
     }
 
-    /** What comes next for a VM whose server does not answer, or has started anew. */
+    /** Describes what will happen next if the VM's server is unresponsive or has restarted. */
     private static String describeNextStep(Running state, ServerName server, ClusterView view) {
         var serverView = view.server(server);
         if (serverView.filter(ClusterView.ServerView::acceptsWork).isPresent()) {
@@ -450,7 +456,6 @@ public final class VmExplanation {
         return state.vm().spec().name().value();
     }
 
-    /** What is wrong with the VM where it runs, as a sentence; empty if nothing is. */
     private static String describeProblem(VmState state) {
         return state instanceof Present s && !RunRights.isDownOrFailingOver(s)
                 ? s.vm().problem()
@@ -459,7 +464,6 @@ public final class VmExplanation {
                 : "";
     }
 
-    /** Why a stopped VM is off; goes on from "Stopped". */
     private static String stopReasonSuffix(Vm vm) {
         return vm.problem()
                 .map(problem -> " at %s: %s".formatted(formatStartTime(problem), problem.description()))

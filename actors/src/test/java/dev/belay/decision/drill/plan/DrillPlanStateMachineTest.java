@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
+/** Tests the schedule for drills, which test failover by isolating one server at a time. */
 class DrillPlanStateMachineTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
@@ -41,7 +42,10 @@ class DrillPlanStateMachineTest {
         submit(inBerlin(time), new DrillPlanInput.PlanDrills(Optional.of(THREE_AM)));
     }
 
-    /** Begins whatever is due, for so many days, and looks each ten minutes. */
+    /**
+     * Advances time in ten-minute steps and runs each drill that is due. Returns the time and
+     * server of each drill.
+     */
     private List<String> simulateDays(Instant from, int days, Verdict verdict) {
         var startedDrills = new ArrayList<String>();
         for (var now = from;
@@ -116,7 +120,10 @@ class DrillPlanStateMachineTest {
                 .containsExactly("2026-10-11T03:00 alpha");
     }
 
-    /** Its server was cut off, and its VMs have moved. */
+    /**
+     * A drill that has begun has already disrupted the server's VMs, even if its result was never
+     * recorded.
+     */
     @Test
     void doesNotRepeatDrillWithUnknownResult() {
         createPlanAt("2026-10-10T12:00");

@@ -23,7 +23,11 @@ import org.junit.jupiter.api.Test;
 class DeviceIdentityTest {
     private static final VmSpec NO_DEVICES = VmSpec.of(new VmName("web"), 64);
 
-    /** Takes device names, whose prefixes br, cd and sata select the type. */
+    /**
+     * Returns a spec with one device per name. A name's prefix selects the type: "br" for a NIC on
+     * that bridge, "cd" for a CD-ROM drive, "sata" for a SATA disk, and anything else for a virtio
+     * disk.
+     */
     private static VmSpec specWith(String... names) {
         return NO_DEVICES.withNics(
                         Stream.of(names)

@@ -69,13 +69,17 @@ import java.util.Optional;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** How VMs leave a server that somebody is about to work on. */
+/**
+ * Tests how VMs are evacuated from a server that is in maintenance. A lockstep VM runs as a primary
+ * replica on alpha and a secondary replica on beta. When that pair splits, the winner continues
+ * alone ({@link GoingSolo}).
+ */
 class EvacuationPolicyTest {
     private static final Lockstep LOCKSTEP =
             new Lockstep(lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA);
     private static final VmInput TICK = new VmInput.Tick();
 
-    /** Both have passed a checkpoint. */
+    /** Reports that both replicas have completed the checkpoint that precedes a switchover. */
     private static final VmInput CHECKPOINT_COMPLETED = new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, false);
 
     private static final ServerView ALPHA_IN_MAINTENANCE = serverInMaintenance(ALPHA, I2, false);
@@ -197,7 +201,7 @@ class EvacuationPolicyTest {
                             pairing -> assertThat(pairing.candidate()).isEqualTo(GAMMA));
         }
 
-        /** Two copies are worth more than a way off. */
+        /** Keeping the VM redundant takes precedence over evacuating it. */
         @Test
         void keepsBothReplicasWhenMemoryOfThirdServerIsClaimed() {
             var servers = List.of(ALPHA_IN_MAINTENANCE, BETA_IN_MAINTENANCE, upServer(GAMMA, I1, 4096));
@@ -241,7 +245,7 @@ class EvacuationPolicyTest {
     class LockstepVmWithoutSecondary {
         private static final Running UNPAIRED = new Running(lockstepVm(), ALPHA_REPLICA);
 
-        /** The way to move without being noticed. */
+        /** A switchover to the new secondary then moves the VM without downtime. */
         @Test
         void createsSecondaryWhenItsServerIsEvacuated() {
             assertThat(stateAfter(UNPAIRED, EVACUATING_ALPHA, TICK)).isInstanceOf(Pairing.class);
@@ -270,7 +274,10 @@ class EvacuationPolicyTest {
                     .matches(status -> status.reason().contains("requires a secondary"));
         }
 
-        /** A pair that had not lasted counts as a failure; that brings no second server nearer. */
+        /**
+         * The short-lived pair counts as a failed attempt, so a retry is scheduled. The evacuation
+         * is still blocked, because no server is available for that retry.
+         */
         @Test
         void reportsBlockedWhenNewSecondaryIsLost() {
             var context = context(ALPHA_IN_MAINTENANCE, Samples.downServer(BETA, I1));
@@ -329,7 +336,7 @@ class EvacuationPolicyTest {
         }
     }
 
-    /** At level RESTART, with disks that every server reaches. */
+    /** Covers a diskless VM without lockstep, which can migrate live to any server. */
     @Nested
     class MigratableVm {
         private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
@@ -383,7 +390,7 @@ class EvacuationPolicyTest {
                             });
         }
 
-        /** It is paused, and its memory is there, too. */
+        /** At this point the guest is paused, and both servers have its memory. */
         @Test
         void resumesOnSourceWhenTargetIsUnreachableAfterTransfer() {
             var targetUnreachable = context(ALPHA_IN_MAINTENANCE, Samples.unreachableServer(BETA, I1, false));
@@ -431,7 +438,9 @@ class EvacuationPolicyTest {
         }
     }
 
-    /** No other server can take it while it runs. */
+    /**
+     * Covers a VM that cannot migrate live, because the other server has a different QEMU version.
+     */
     @Nested
     class NonMigratableVm {
         private static final ServerView INCOMPATIBLE_BETA = upServer(BETA, I1, 4096, Samples.OTHER_QEMU);
@@ -476,7 +485,9 @@ class EvacuationPolicyTest {
                             });
         }
 
-        /** What another server lacks to run it shows only when it is to start there. */
+        /**
+         * The start can still fail on the target, for example because an image is missing there.
+         */
         @Test
         void reportsEvacuationStatusUntilVmStartsElsewhere() {
             var placing =

@@ -41,7 +41,10 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Whether a VM that is to leave alpha has somewhere to go: it is not ended for the hope of it. */
+/**
+ * Tests the search for a target server when a VM is evacuated from alpha. The VM is stopped only if
+ * a target exists. A {@link MemoryClaim} is memory that a VM needs but has not reserved yet.
+ */
 class EvacuationTargetTest {
     private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
     private static final ServerView ALPHA_IN_MAINTENANCE = serverInMaintenance(ALPHA, I2, true);
@@ -118,7 +121,7 @@ class EvacuationTargetTest {
         assertThat(actions(mirrored, context, TICK)).isEmpty();
     }
 
-    /** The view may not know of the maintenance yet. */
+    /** The cluster view can lag, and may still show alpha as available. */
     @Test
     void rejectsCurrentServerAsTarget() {
         assertThat(evacuationStatus(RUNNING, upServer(ALPHA, I2, 8192), upServer(BETA, I1, MEMORY_MIB - 1)))

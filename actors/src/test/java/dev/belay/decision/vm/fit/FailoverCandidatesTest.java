@@ -48,7 +48,10 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Which VMs a server may have to take, and what comes of what it lacks for them. */
+/**
+ * Tests which VMs could fail over to a server, and what happens if that server lacks a prerequisite
+ * such as a bridge.
+ */
 class FailoverCandidatesTest {
     private static final Present RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
     private static final ServerView BETA_WITHOUT_BRIDGE =
@@ -139,7 +142,10 @@ class FailoverCandidatesTest {
                                                 List.of(new VmAction.Reserve(ALPHA, E8, MEMORY_MIB))));
     }
 
-    /** It would give it back, and be asked again: two events a second for as long as that lasts. */
+    /**
+     * A server gets a new incarnation after a reboot or fencing. If the old replica renewed its
+     * reservation there, the memory would be reserved and released in an endless loop.
+     */
     @Test
     void doesNotRenewReservationOnNewIncarnation() {
         var reserve = new VmAction.Reserve(ALPHA, E7, MEMORY_MIB);

@@ -26,7 +26,7 @@ import dev.belay.model.VmSpec;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Whether all VMs of one server find room elsewhere when it fails. */
+/** Tests whether all VMs of a failed server would fit on the remaining servers. */
 class FailoverCapacityTest {
     private static final Present DB = runningOnAlpha("db", 2048, 10);
     private static final Present WEB = runningOnAlpha("web", 1024, 0);

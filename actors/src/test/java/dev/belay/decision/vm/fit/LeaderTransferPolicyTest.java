@@ -18,7 +18,11 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Who leads the journal, and when that changes. Gamma is the witness. */
+/**
+ * Tests when the Raft leader (alpha) transfers leadership, and to which voter. A voter's failure
+ * cost rates how much VMs would suffer if it failed while it is the leader. Gamma is the witness,
+ * which votes but runs no VMs.
+ */
 class LeaderTransferPolicyTest {
     private static final Voter WITNESS = new Voter(GAMMA, true, true, 0);
 
@@ -26,7 +30,7 @@ class LeaderTransferPolicyTest {
         return new Voter(name, false, true, failureCost);
     }
 
-    /** What is handed over at each of so many looks that all see the same. */
+    /** Polls the policy repeatedly with the same voters and returns the target of each transfer. */
     private static List<ServerName> transferTargets(int polls, Voter... voters) {
         var targets = new ArrayList<ServerName>();
         var state = LeaderTransferPolicy.INITIAL;
@@ -104,7 +108,7 @@ class LeaderTransferPolicyTest {
     void cooldownGrowsWhenLeadershipKeepsReturning() {
         int transfers = 0;
         var state = LeaderTransferPolicy.INITIAL;
-        // The witness gets it each time, and loses it two minutes later: for a day.
+        // Simulates a day in which the witness loses leadership two minutes after each transfer.
         for (int poll = 0, followerPollsLeft = 0; poll < 86_400; poll++) {
             if (followerPollsLeft > 0) {
                 followerPollsLeft--;

@@ -43,11 +43,13 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Which QEMUs run a VM in lockstep. It runs on alpha; beta has more room than gamma. */
+/** Tests which QEMU and CPU combinations allow lockstep or live migration. The VM runs on alpha. */
 class PairEligibilityTest {
     private static final Running RUNNING = new Running(lockstepVm(), ALPHA_REPLICA);
 
-    /** Meanwhile beta has a copy of its disks: for that any QEMU will do. */
+    /**
+     * A VM with a disk mirror on beta but no secondary. Mirroring works between any QEMU versions.
+     */
     private static final Running MIRRORED =
             new Running(lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
 
@@ -55,13 +57,16 @@ class PairEligibilityTest {
         return VmStateMachine.decide(state, context(servers), new VmInput.Tick());
     }
 
-    /** What the VM says when it finds no second server. */
+    /**
+     * Asserts that no server is eligible as the secondary, and returns the explanation that the
+     * operator sees.
+     */
     private static String refusalExplanation(ServerView... servers) {
         var decision = onTick(MIRRORED, servers);
         assertThat(decision).isInstanceOf(Accepted.class);
         var events = ((Accepted<VmEvent, VmAction>) decision).events();
         var state = applyEvents(MIRRORED, events);
-        // It goes on where it is, and does not say the same again.
+        // The VM keeps running, and the next tick does not record the same refusals again.
         assertThat(state).isInstanceOf(Running.class);
         assertThat(onTick((Running) state, servers)).isInstanceOf(Ignored.class);
         var view = context(servers).view();
@@ -174,7 +179,7 @@ class PairEligibilityTest {
                                 List.of(new VmAction.Reserve(BETA, E8, 0))));
     }
 
-    /** Filling the disks of a third server may take long. */
+    /** The mirror sync can take a long time and would delay lockstep. */
     @Test
     void abortsMirrorSyncWhenLockstepBecomesPossible() {
         var syncing = new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 40);
@@ -219,7 +224,10 @@ class PairEligibilityTest {
                 .contains("beta: uses accelerator tcg but alpha uses kvm");
     }
 
-    /** Both are configured alike; each proved it with itself. */
+    /**
+     * Both servers are configured with CPU model "host", and each has passed its own lockstep
+     * self-test.
+     */
     @Test
     void rejectsDifferentHostCpu() {
         var alphaQemu = qemuWith(QEMU.machine(), "kvm", "host (AMD EPYC 9354)");
@@ -235,7 +243,10 @@ class PairEligibilityTest {
                 .contains("beta: self-test failed");
     }
 
-    /** One that waits for the word of its own server asks nobody else for memory. */
+    /**
+     * No memory is reserved elsewhere until the VM's own server has verified that it supports
+     * lockstep.
+     */
     @Test
     void rejectsSourceWithUnverifiedQemu() {
         assertThat(refusalExplanation(upServer(ALPHA, I2, 8192, unverifiedQemu("self-test failed")), upServer(BETA, I1, 8192)))

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Who is in the way of whom. */
+/** Tests the detection of VMs that use the same disk file. */
 class ResourceConflictsTest {
     private static final VmName OTHER_VM = new VmName("other");
 

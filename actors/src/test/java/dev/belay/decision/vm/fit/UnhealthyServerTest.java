@@ -61,7 +61,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** How VMs leave a server of which a part is sick, and stay where nothing is better. */
+/**
+ * Tests that VMs move to a healthier server when a component of their own server, such as memory or
+ * a drive, is degraded or has failed.
+ */
 class UnhealthyServerTest {
     private static final VmInput TICK = new VmInput.Tick();
     private static final Component FAILED_MEMORY =
@@ -141,7 +144,10 @@ class UnhealthyServerTest {
                 .isInstanceOf(Pairing.class);
     }
 
-    /** A switch that fails takes the carriers of all servers, one after the other. */
+    /**
+     * Several servers can become unhealthy in quick succession, for example when a network switch
+     * fails.
+     */
     @Test
     void cancelsMigrationWhenTargetBecomesEquallyUnhealthy() {
         assertThat(stateAfter(MIGRATING, ONLY_BETA_HEALTHY, TICK)).isEqualTo(MIGRATING);
@@ -184,7 +190,11 @@ class UnhealthyServerTest {
         assertThat(stateAfter(new Running(lockstepVm(), ALPHA_REPLICA), context, TICK)).isInstanceOf(Pairing.class);
     }
 
-    /** Given up, it would leave the newest bytes to the disk that fails. */
+    /**
+     * An ordinary migration would drop the mirror first, leaving the only up-to-date copy on the
+     * failing drive. Instead, the VM runs on the mirror's disks (the mirror is its disk lender)
+     * while it migrates.
+     */
     @Test
     void migratesToMirrorServerBeforeLocalDriveFails() {
         var mirrored =
@@ -211,7 +221,10 @@ class UnhealthyServerTest {
                 .isNotEqualTo(mirrored);
     }
 
-    /** It is why the two lost each other. Both say so, and one of them can go on. */
+    /**
+     * The disk failure broke the lockstep pair. Each replica then claims the right to continue
+     * alone, but only the primary has a working disk.
+     */
     @Test
     void secondaryWithFailedDiskLosesToHealthyPrimary() {
         var failedDisk = new Component(Kind.DISK, "/srv", Health.FAILED, "it is read-only");
@@ -275,7 +288,9 @@ class UnhealthyServerTest {
                         Placing.class, s -> assertThat(s.candidate()).isEqualTo(ALPHA));
     }
 
-    /** Somebody is about to switch it off. */
+    /**
+     * An unhealthy target is better than a server in maintenance, which may be powered off soon.
+     */
     @Test
     void evacuationAcceptsUnhealthyTarget() {
         var context = context(serverInMaintenance(ALPHA, I2, false), withComponents(HEALTHY_BETA, FAILED_MEMORY));

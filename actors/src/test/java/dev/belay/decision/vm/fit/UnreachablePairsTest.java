@@ -46,7 +46,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** A half may live by the other one: what a lease does not prove then, and who is not fenced. */
+/**
+ * Tests lockstep pairs whose servers are both unreachable. A replica normally stops when its
+ * server's lease expires. Lockstep replicas can extend each other's deadlines (vouching), so lease
+ * expiry does not prove that they have stopped (safety.md 14).
+ */
 class UnreachablePairsTest {
     private static final VmName WEB = new VmName("web");
     private static final RunRight PRIMARY = new RunRight(WEB, new Epoch(7), ALPHA, I2);
@@ -161,7 +165,6 @@ class UnreachablePairsTest {
                         new VmAction.CheckRunningInLockstep(SECONDARY, PRIMARY));
     }
 
-    // ---- who is not fenced
 
     private static boolean hostsOnlyUnreachablePairs(VmState vm, Predicate<RunRight> isUnreachable) {
         return UnreachablePairs.hostsOnlyUnreachablePairs(SERVER, _ -> vm, isUnreachable);
@@ -179,7 +182,10 @@ class UnreachablePairsTest {
         assertThat(UnreachablePairs.hostsOnlyUnreachablePairs(emptyServer, _ -> PAIR, _ -> true)).isFalse();
     }
 
-    /** Nobody waits for its end: what writes to it says itself that it is outdated. */
+    /**
+     * A mirror only stores a copy of the disks, so no failover has to wait for it to stop. If it is
+     * unreachable, the VM's own server reports that copy as outdated.
+     */
     @Test
     void mirrorOnServerDoesNotJustifyFencing() {
         var db = new VmName("db");

@@ -42,7 +42,10 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** A VM on alpha whose disk there fails, in examples; beta has the copy. */
+/**
+ * Tests a VM on alpha whose local disk fails. The VM keeps running by using (borrowing) the disk
+ * copy of its mirror on beta, and then migrates to beta.
+ */
 class BorrowedDisksTest {
     private static final Running MIRRORED =
             new Running(mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
@@ -79,7 +82,7 @@ class BorrowedDisksTest {
         assertThat(VmStateMachine.decide(state, context, input)).isInstanceOf(Ignored.class);
     }
 
-    /** Its own disk is outdated before the guest hears that anything is written (safety.md 2). */
+    /** The local copy is marked outdated before any further write is acknowledged (safety.md 2). */
     @Test
     void borrowsMirrorDisksAfterLocalCopyIsMarkedOutdated() {
         var decision = assertAccepted(MIRRORED, BOTH_UP, DISK_FAILED);
@@ -100,7 +103,7 @@ class BorrowedDisksTest {
     void borrowsMirrorDisksWhenLocalDiskStalls() {
         assertThat(stateAfter(MIRRORED, new VmInput.DiskStalled(ALPHA_REPLICA, "timed out")))
                 .isEqualTo(borrowingState());
-        // The guest may go on when it answers; there is nothing else for it.
+        // Without a mirror, the guest can only wait for the disk to respond.
         assertIgnored(
                 new Running(mirroredVm(), ALPHA_REPLICA), BOTH_UP, new VmInput.DiskStalled(ALPHA_REPLICA, "timed out"));
     }
@@ -135,7 +138,7 @@ class BorrowedDisksTest {
         assertThat(solo.vm().mirror()).isEmpty();
     }
 
-    /** The copy there is its only disk. */
+    /** The mirror is the VM's only up-to-date disk copy. */
     @Test
     void keepsMirrorWhenMigrationFails() {
         var syncFailed = new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "no bridge br0");
@@ -185,7 +188,7 @@ class BorrowedDisksTest {
         assertThat(VmStateMachine.vm(failingOver).upToDateServers()).containsExactly(BETA);
     }
 
-    /** A guest that was sent stands still for ever. */
+    /** Once its state has been transferred, the guest never resumes on the source. */
     @Test
     void restartsWhenTransferredGuestCannotResumeOnTarget() {
         assertThat(stateAfter(borrowingState(), GUEST_TRANSFERRED)).isInstanceOf(Stopping.class);
@@ -204,7 +207,8 @@ class BorrowedDisksTest {
                         8192,
                         Optional.empty(),
                         beta.qemu());
-        // It has all of the guest, and may be back in a moment.
+        // If beta is only unreachable, the VM waits: beta has the guest's complete state and may
+        // respond again soon.
         assertIgnored(migratingState(), context(upServer(ALPHA, I2, 8192), unreachableBeta), GUEST_TRANSFERRED);
     }
 

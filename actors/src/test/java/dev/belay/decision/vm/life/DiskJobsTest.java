@@ -30,6 +30,10 @@ import dev.belay.model.PairPurpose;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests that a running disk job, such as a backup, delays planned changes to a VM but never failure
+ * handling.
+ */
 class DiskJobsTest {
     private static final VmInput TICK = new VmInput.Tick();
     private static final VmInput STOP = new VmInput.Stop(false);

@@ -25,7 +25,10 @@ import dev.belay.model.ProtectionLevel;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What keeps the copy of a VM's disks on beta is not left behind when alpha is lost. */
+/**
+ * Tests that a VM's mirror is terminated when the VM's server, alpha, is lost. The mirror is the
+ * process on beta that keeps a copy of the VM's disks.
+ */
 class MirrorTerminationTest {
     private static final Running MIRRORED =
             new Running(
@@ -71,7 +74,10 @@ class MirrorTerminationTest {
         assertThat(VmPendingActions.pendingActions(fenced)).contains(KILL_MIRROR);
     }
 
-    /** Nobody lives by it. */
+    /**
+     * A lockstep secondary could keep the VM on alpha running after alpha's lease has expired. A
+     * mirror cannot, so waiting is unnecessary.
+     */
     @Test
     void failoverDoesNotWaitForMirrorToTerminate() {
         var failingOver = stateAfter(MIRRORED, BOTH_UP, SERVER_LOST);

@@ -52,11 +52,15 @@ import java.util.Optional;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** Whom of two what is heard is about, and what it leads to: alpha runs it, beta has the second. */
+/**
+ * Tests how the VM state machine handles inputs about a lockstep pair. The primary replica is on
+ * alpha and the secondary is on beta. When the pair splits, the winner continues alone (goes solo)
+ * and the loser is killed.
+ */
 class PairInputsTest {
     private static final Running RUNNING = new Running(lockstepVm(), ALPHA_REPLICA);
 
-    /** Beta has a copy of its disks until somebody takes a second copy of it. */
+    /** A VM with a disk mirror on beta but no secondary yet. */
     private static final Running MIRRORED =
             new Running(lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
 
@@ -188,7 +192,10 @@ class PairInputsTest {
                             KILL_SECONDARY, new VmAction.StartReplica(NEXT_RUN_RIGHT, PAIR_SPEC, DiskHistory.HAS_RUN));
         }
 
-        /** Of one that runs alone nobody would hear it. */
+        /**
+         * A hang report matters here only because of the sync. It is ignored for a VM that runs
+         * alone.
+         */
         @Test
         void primaryGoesSoloWhenItHangsDuringSync() {
             assertThat(assertAccepted(SYNCING, new VmInput.ReplicaHung(ALPHA_REPLICA, "timed out")).actions())
@@ -257,7 +264,10 @@ class PairInputsTest {
             assertIgnored(LOCKSTEP, new VmInput.GuestPanicked(STALE_RUN_RIGHT));
         }
 
-        /** The journal could not grant it a right, or nobody could tell it. */
+        /**
+         * A graceful stop first splits the pair. The winner must be on a server that is up, because
+         * it has to receive the stop command.
+         */
         @Test
         void primaryWinsOnStopUnlessItsServerIsDown() {
             var stop = new VmInput.Stop(false);
@@ -283,7 +293,10 @@ class PairInputsTest {
         }
     }
 
-    /** What lost is forgotten only when nothing of it can run (safety.md 14). */
+    /**
+     * The VM's state tracks the losing replica until that replica cannot still be running
+     * (safety.md 14).
+     */
     @Nested
     class LoserTermination {
         private final VmState unpaired = new Running(lockstepVm().with(E8).withTerminatingReplica(BETA_REPLICA), ALPHA_REPLICA);

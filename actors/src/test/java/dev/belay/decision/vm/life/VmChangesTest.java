@@ -51,13 +51,16 @@ import java.util.Set;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** A VM gets another specification, and disks outlive the VM that had them. */
+/**
+ * Tests changes to a VM's spec, and the reuse of orphaned disks. A disk is orphaned when it is
+ * detached or its VM is deleted.
+ */
 class VmChangesTest {
     private static final DiskSpec ROOT_DISK = MIRROR_SPEC.disks().getFirst();
     private static final DiskSpec DATA_DISK =
             new DiskSpec("data", DiskKind.MIRRORED, Optional.empty(), "raw", 64);
 
-    /** With the disk root, whose newest bytes are on alpha. */
+    /** A stopped VM whose root disk is up to date on alpha. */
     private static final Vm STOPPED_VM = mirroredVm().withDesiredState(DesiredState.STOPPED, false);
 
     private static final VmState STOPPED = new Stopped(STOPPED_VM);
@@ -90,7 +93,7 @@ class VmChangesTest {
         return ((Rejected<VmEvent, VmAction>) decision).message();
     }
 
-    /** It starts on alpha, runs, and is stopped. */
+    /** Returns the VM after it has started on alpha and stopped again. */
     private static Vm afterRunOnAlpha(Vm vm) {
         var runRight = runRight(vm.epoch().next(), ALPHA, I2);
         var state =
@@ -129,7 +132,7 @@ class VmChangesTest {
                     .isInstanceOf(Ignored.class);
         }
 
-        /** Only its server has the other's newest bytes. */
+        /** Only alpha has an up-to-date copy of the existing disk. */
         @Test
         void createsNewDiskOnServerWithExistingDisks() {
             var vm = vmAfterChange(STOPPED, specWithDisks(ROOT_DISK, DATA_DISK));
@@ -157,7 +160,7 @@ class VmChangesTest {
             assertThat(reattached.upToDateServers()).containsExactly(ALPHA);
         }
 
-        /** No server has the newest bytes of both. */
+        /** No server has up-to-date copies of both disks. */
         @Test
         void rejectsReattachingDiskLeftOnAnotherServer() {
             var detached =
@@ -183,7 +186,7 @@ class VmChangesTest {
                     .contains("'data' is 128 MiB");
         }
 
-        /** Who writes another image there expects its content. */
+        /** The user would expect the new image's content, but the disk would keep its old data. */
         @Test
         void rejectsChangingImageOfDiskWithData() {
             var otherImage =
@@ -197,7 +200,10 @@ class VmChangesTest {
             assertThat(vmAfterChange(STOPPED, specWithDisks(DATA_DISK)).upToDateServers()).isEmpty();
         }
 
-        /** It ended before anybody knew that it had started. */
+        /**
+         * The guest may have written to the disks, even though it exited before its start was
+         * reported.
+         */
         @Test
         void recordsLocationOfNewDisksAfterBriefRun() {
             var runRight = runRight(E8, ALPHA, I2);
@@ -258,7 +264,7 @@ class VmChangesTest {
             return applyEvents(state, List.of(new VmEvent.SpecChanged(AT, spec)));
         }
 
-        /** A mirror has no guest that could read anything else. */
+        /** A mirror sync does not block the change, because a mirror runs no second guest. */
         @Test
         void changesIsoOfRunningVm() {
             var syncing = new VmState.Syncing(mirroredVm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 5);
@@ -300,7 +306,7 @@ class VmChangesTest {
                     .contains("currently on alpha");
         }
 
-        /** It may wait because it is too large. */
+        /** The VM may have been waiting because it was too large. */
         @Test
         void waitingVmRetriesPlacementAfterChange() {
             var waiting = new Waiting(mirroredVm(), List.of());
@@ -349,7 +355,10 @@ class VmChangesTest {
             assertThat(vm.diskHistory().orphanedDisks()).hasSize(1);
         }
 
-        /** Whoever reads only then how to go on with the old ones. */
+        /**
+         * A user may recreate the VM with fresh disks by mistake, and must still be able to get the
+         * original disks back.
+         */
         @Test
         void orphanedDisksRemainAvailableAfterSecondDeletion() {
             var secondVm = afterRunOnAlpha(((Stopped) stateAfter(deleted, createWithFreshDisks)).vm());
@@ -362,7 +371,10 @@ class VmChangesTest {
             assertThat(vm.diskHistory().orphanedDisks()).hasSize(1);
         }
 
-        /** Its epochs mean nothing there: they are those of the other name. */
+        /**
+         * Epochs number a VM's instances and are counted per VM name, so the new VM inherits the
+         * disks but no epochs.
+         */
         @Test
         void vmWithDifferentNameCanInheritDisks() {
             var available = new VmInput.AvailableDisks(new VmName("old"), ((Absent) deleted).orphanedDisks());
@@ -375,7 +387,10 @@ class VmChangesTest {
             assertThat(afterRunOnAlpha(vm).diskHistory().inheritance()).isEmpty();
         }
 
-        /** Its failed start may have taken them over, so that they are under its name now. */
+        /**
+         * Even a failed start may already have moved the disk files, so that they now belong to the
+         * new VM.
+         */
         @Test
         void inheritedDisksAreOrphanedAgainOnlyAfterStartAttempt() {
             var available = new VmInput.AvailableDisks(new VmName("old"), ((Absent) deleted).orphanedDisks());
@@ -404,7 +419,6 @@ class VmChangesTest {
         }
     }
 
-    /** It was made from a specification that somebody else has changed since. */
     @Test
     void rejectsChangeBasedOnStaleSpec() {
         var original = ((Present) STOPPED).vm().spec();

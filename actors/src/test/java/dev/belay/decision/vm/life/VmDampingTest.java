@@ -63,7 +63,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a VM does while servers are quarantined, the cluster is disarmed, or room is short. */
+/**
+ * Tests damping, which limits automatic VM placement in three situations: a server is quarantined
+ * after repeated failures, an operator has disarmed (suspended) automatic failover, or memory is
+ * scarce.
+ */
 class VmDampingTest {
     private static final FailingOver FAILING_OVER = new FailingOver(vmInFailover(), ALPHA_REPLICA);
     private static final VmInput FENCE_PROVED = new VmInput.FenceProved(ALPHA, I2, PROOF);
@@ -121,7 +125,10 @@ class VmDampingTest {
                     .contains("although it is quarantined");
         }
 
-        /** It may be back in a moment, and was not lost so often. */
+        /**
+         * A suspect server is unresponsive but not yet fenced. It may recover soon, and it has
+         * failed less often than the quarantined server.
+         */
         @Test
         void waitsForSuspectServer() {
             var downAlpha = downServer(ALPHA, I2);
@@ -272,7 +279,7 @@ class VmDampingTest {
                     .contains("beta: its free memory", "higher-priority VM 'db'");
         }
 
-        /** Whichever of the two hears first that nothing runs on their server any more. */
+        /** The result must not depend on which VM is notified first that alpha is fenced. */
         @ParameterizedTest
         @ValueSource(booleans = {true, false})
         void higherPriorityVmIsPlacedWhenOnlyOneFits(boolean lowPriorityFirst) {

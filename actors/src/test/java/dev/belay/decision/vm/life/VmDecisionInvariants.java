@@ -19,7 +19,13 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** What holds of each decision about a VM, whatever led to it. */
+/**
+ * Invariants that hold for every accepted decision of the VM state machine.
+ *
+ * <p>A {@link RunRight} permits one replica (the VM's process on one server) to run. A mirror is a
+ * second server's copy of the disks. It is called the disk lender while the guest runs on that copy
+ * alone. When a pair of replicas splits, the winner continues solo and the loser is terminated.
+ */
 public final class VmDecisionInvariants {
     private VmDecisionInvariants() {}
 
@@ -89,7 +95,8 @@ public final class VmDecisionInvariants {
                             .as("no second disk copy may be created during a resize")
                             .isFalse();
                     assertThat(activeRunRight).contains(primary);
-                    // Or it follows its disks to the one that lends them.
+                    // A VM with a disk lender may pair only with that lender, which keeps its
+                    // epoch.
                     assertThat(diskLender(stateBeforeEvent).orElse(secondary)).isEqualTo(secondary);
                     assertThat(secondary.epoch())
                             .isEqualTo(diskLender(stateBeforeEvent).isPresent() ? epochBeforeEvent : epochBeforeEvent.next());
@@ -116,7 +123,8 @@ public final class VmDecisionInvariants {
                     assertThat(upToDateServers(state)).containsOnly(primary.server(), mirror.server());
                     assertThat(mirror(state)).contains(mirror);
                 }
-                // Or what writes to both may write to one.
+                // A mirror that stays up to date may be shut down only after the guest has stopped.
+                // Otherwise it would miss writes.
                 case VmEvent.MirrorEnded(_, var primary, var mirror, _) -> {
                     assertThat(mirror(stateBeforeEvent)).contains(mirror);
                     assertThat(mirror(state)).isEmpty();
@@ -240,7 +248,8 @@ public final class VmDecisionInvariants {
                     assertThat(activeRunRight).contains(primary);
                     assertThat(RunRights.secondary(state)).contains(secondary);
                 }
-                // Or its answer would not say that the primary has said so, too.
+                // The secondary is asked to confirm the sync only after the primary has reported
+                // completion. Its reply therefore means that both sides are done (safety.md 22).
                 case VmAction.AwaitSync(var secondary, var primary) ->
                         assertThat(input)
                                 .isInstanceOfSatisfying(
@@ -260,8 +269,8 @@ public final class VmDecisionInvariants {
     }
 
     /**
-     * Its guest may have written there, so no other copy may ever be started from, but the one that
-     * got all that it wrote.
+     * Asserts that, once a guest may have written, only the disk copies that received all of its
+     * writes count as up to date.
      */
     private static void assertOtherCopiesOutdated(VmState state, VmState before, RunRight runRight) {
         if (VmStateMachine.vm(state).spec().isMirrored()) {

@@ -34,7 +34,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** A VM whose guest switches itself off, or is of no use although it runs. */
+/** Tests a VM whose guest powers itself off, or is running but unhealthy. */
 class VmGuestTest {
     private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
     private static final Lockstep LOCKSTEP = new Lockstep(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA);
@@ -119,7 +119,10 @@ class VmGuestTest {
             assertThat(stateAfter(LOCKSTEP, POWERED_OFF)).isInstanceOf(Stopped.class);
         }
 
-        /** The second one may be ahead of what clients have heard. */
+        /**
+         * Only the primary serves clients. The secondary's guest may have run ahead of it, so its
+         * power-off does not count.
+         */
         @Test
         void ignoresPowerOffOfSecondary() {
             assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_UP, new VmInput.LockstepGuestPoweredOff(BETA_REPLICA)))

@@ -25,9 +25,11 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Which VMs can be at level SYSTEM, and what is said of those that nobody has tried there. */
+/**
+ * Tests which VMs can run at protection level SYSTEM (lockstep), and the warning about untested
+ * configurations.
+ */
 class VmLevelsTest {
-    /** With so many processors, disks and network cards. */
     private static VmSpec spec(int deviceCount, DiskKind kind, ServerName... allowedServers) {
         var disk = new DiskSpec("root", kind, Optional.of("/srv/web.raw"), "raw", 0);
         var nic = new NicSpec("br0", "52:54:00:00:00:01", Optional.empty());
@@ -49,7 +51,6 @@ class VmLevelsTest {
                 .hasValueSatisfying(reason -> assertThat(reason).contains("lists only alpha"));
     }
 
-    /** Nothing speaks against it, and nobody has tried it. */
     @Test
     void warnsAboutMoreThanTwoCpusDisksOrNics() {
         assertThat(explanation(spec(2, DiskKind.MIRRORED))).doesNotContain("tested");

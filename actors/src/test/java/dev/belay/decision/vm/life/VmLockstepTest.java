@@ -64,7 +64,10 @@ import java.util.Set;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** A VM on two servers, in examples. It runs on alpha at epoch 7; beta gets the second copy. */
+/**
+ * Tests a VM at level SYSTEM (lockstep). The primary runs on alpha at epoch 7, and the secondary is
+ * on beta. When the pair splits, the winner continues alone ("goes solo") and the loser is killed.
+ */
 class VmLockstepTest {
     private static final Running RUNNING = new Running(lockstepVm(), ALPHA_REPLICA);
     private static final Pairing PAIRING = new Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of());
@@ -132,7 +135,7 @@ class VmLockstepTest {
                                                     ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS))));
         }
 
-        /** Its guest may stand still in the middle of the raise. */
+        /** An interrupted sync may have left the guest paused, and going solo resumes it. */
         @Test
         void primaryGoesSoloAfterLosingPeerDuringSync() {
             var peerLost = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs");
@@ -143,7 +146,7 @@ class VmLockstepTest {
             assertThat(VmPendingActions.pendingActions(solo)).contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
         }
 
-        /** safety.md 22. */
+        /** Lockstep is committed only after both servers have confirmed the sync (safety.md 22). */
         @Test
         void asksSecondaryToConfirmWhenPrimaryCompletesSync() {
             assertThat(assertAccepted(SYNCING, BOTH_UP, new VmInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of())))
@@ -156,7 +159,10 @@ class VmLockstepTest {
                                                     Duration.ofSeconds(10), E8))));
         }
 
-        /** All of it begins again: the primary repeats its word, and that has it asked. */
+        /**
+         * The whole exchange is repeated: the primary reports completion again, which triggers
+         * another request to the secondary.
+         */
         @Test
         void asksSecondaryAgainWhenConfirmationIsLost() {
             var ready = new VmInput.SecondaryReady(BETA_REPLICA, PAIR_ADDRESS);
@@ -207,7 +213,10 @@ class VmLockstepTest {
             assertThat(VmExplanation.protection(state, BOTH_UP.view())).isEqualTo(Protection.PROTECTED);
         }
 
-        /** Not with the next question only: a half that does not know it does not vouch. */
+        /**
+         * Only after this notification can the replicas keep each other running when their servers'
+         * leases expire. It therefore must not wait for the next periodic check.
+         */
         @Test
         void notifiesBothReplicasAsSoonAsLockstepIsCommitted() {
             assertThat(
@@ -282,13 +291,16 @@ class VmLockstepTest {
                                     List.of(),
                                     List.of(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E8))));
             assertThat(VmExplanation.of(state, BOTH_UP.view())).contains("beta: disk full");
-            // What is left of the last one is ended first.
+            // The previous secondary must terminate before the retry.
             assertThat(stateAfter(state, new VmInput.BackOffElapsed(E8))).isInstanceOf(Running.class);
             var cleanedUp = stateAfter(state, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
             assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(E8))).isInstanceOf(Pairing.class);
         }
 
-        /** Each failover breaks a pair that was well; the next failure must not be waited for. */
+        /**
+         * A failover also breaks a pair, although its sync had succeeded. A long backoff would
+         * leave the VM unprotected against the next failure.
+         */
         @Test
         void repeatedlyBrokenPairIsRecreatedWithinSeconds() {
             VmState state = SYNCING;
@@ -341,7 +353,7 @@ class VmLockstepTest {
             assertThat(state.vm().upToDateServers()).containsExactly(ALPHA);
         }
 
-        /** safety.md 22. */
+        /** A secondary is unusable until its sync has been committed as complete (safety.md 22). */
         @Test
         void secondaryDoesNotTakeOverDuringSync() {
             var decision = assertAccepted(SYNCING, BOTH_UP, serverLost(ALPHA_REPLICA));
@@ -371,7 +383,10 @@ class VmLockstepTest {
             assertThat(VmExplanation.of(state, FAILOVER_DISARMED.view())).contains("disarmed until");
         }
 
-        /** A copy of the journal that lags: beta's QEMU may be another one than alpha's. */
+        /**
+         * The cluster view can lag and may not include alpha yet. The two QEMU versions then cannot
+         * be compared.
+         */
         @Test
         void doesNotPairWhilePrimaryServerIsUnknown() {
             var withoutAlpha = context(upServer(BETA, I1, 4096));
@@ -447,7 +462,10 @@ class VmLockstepTest {
                     .isInstanceOf(Ignored.class);
         }
 
-        /** One that cannot be told would be chosen for nothing, and outdate the other's disk. */
+        /**
+         * An unreachable winner could not receive the command to take over, yet choosing it would
+         * mark its peer's disks as outdated.
+         */
         @Test
         void unreachableReplicaIsNotChosenAsWinner() {
             var betaUnreachable =
@@ -511,7 +529,10 @@ class VmLockstepTest {
                     .isEqualTo(new VmState.Absent(E7, DiskChange.orphanedDisksAfterDeletion(vm)));
         }
 
-        /** It was held up on its way: the primary does not know that its secondary is given up. */
+        /**
+         * A delayed command can make the primary sync with a secondary that the state machine has
+         * already dropped.
+         */
         @Test
         void splitsPairWithAbandonedSecondary() {
             var abandonedSecondary = new RunRight(ALPHA_REPLICA.vm(), E8, BETA, I1);
@@ -564,7 +585,7 @@ class VmLockstepTest {
                             rejected -> assertThat(rejected.reason()).isEqualTo(Reason.CONFLICT));
         }
 
-        /** It was started with what the level was then. */
+        /** The level may have changed since the replica was started. */
         @Test
         void sendsCurrentProtectionLevelToServer() {
             var running = new Running(lockstepVm().with(E8), ALPHA_REPLICA);
@@ -648,7 +669,7 @@ class VmLockstepTest {
 
     @Nested
     class Disks {
-        /** It may have run and written: nobody knows. */
+        /** The guest may have written to the disks on alpha. */
         @Test
         void failedFirstStartPinsVmToServerWhenGuestMayHaveRun() {
             var starting =
@@ -665,7 +686,7 @@ class VmLockstepTest {
             assertThat(state).isInstanceOf(VmState.Waiting.class);
         }
 
-        /** Its image is only on alpha, say. */
+        /** For example, the start on beta fails if only alpha has the disk image. */
         @Test
         void failedFirstStartAllowsAnyServerWhenGuestNeverRan() {
             var starting = new VmState.Starting(neverStartedVm().with(E8), BETA_REPLICA);
@@ -695,7 +716,7 @@ class VmLockstepTest {
             assertThat(VmStateMachine.vm(stateAfter(stopping, startFailed)).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
-        /** Whatever else is heard of a start, it may have written. */
+        /** The disks count as modified unless the server reports that the guest never ran. */
         @Test
         void otherCopyIsOutdatedWhenGuestMayHaveRun() {
             var starting = new VmState.Starting(lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), BETA_REPLICA);
@@ -727,7 +748,7 @@ class VmLockstepTest {
             assertThat(VmStateMachine.vm(stateAfter(starting, started)).upToDateServers()).containsExactly(BETA);
         }
 
-        /** A server that has to expect its disks does not make them from their image. */
+        /** Once the VM has run, a server must not recreate missing disks from their image. */
         @Test
         void startCommandIndicatesWhetherDisksMustExist() {
             var created = new VmEvent.VmCreated(AT, PAIR_SPEC, DesiredState.RUNNING);

@@ -79,8 +79,9 @@ import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
 /**
- * A VM at level RESTART with a mirrored disk, in examples. It runs on alpha at epoch 7; beta gets
- * the copy.
+ * Tests a VM that has a mirror (a synchronous copy of its disks) but no lockstep. The primary runs
+ * the guest on alpha, and the mirror is on beta. The primary "goes solo" when it continues without
+ * the mirror.
  */
 class VmMirrorTest {
     private static final Running UNMIRRORED = new Running(mirroredVm(), ALPHA_REPLICA);
@@ -131,7 +132,7 @@ class VmMirrorTest {
                 context.view());
     }
 
-    /** It lives, and nobody here hears it. */
+    /** Returns a copy of the view in which the server is unreachable but not fenced. */
     private static ServerView unreachable(ServerView server) {
         return new ServerView(
                 server.name(),
@@ -159,7 +160,10 @@ class VmMirrorTest {
             assertThat(VmPendingActions.pendingActions(PAIRING)).contains(new VmAction.Reserve(BETA, E8, 0));
         }
 
-        /** It was asked for less than a raise to SYSTEM needs, say. */
+        /**
+         * Reservations are renewed during the sync, so a server can refuse one after it has
+         * accepted the first request.
+         */
         @Test
         void abortsSyncWhenReservationIsRefusedLate() {
             var refusal = new VmInput.ReservationRefused(BETA, E8, "full");
@@ -181,7 +185,7 @@ class VmMirrorTest {
             assertThat(stateAfter(UNMIRRORED, noCapacity, TICK)).isInstanceOf(Pairing.class);
         }
 
-        /** No memory is sent, so nothing has to understand it. */
+        /** Mirroring transfers no guest memory, so the QEMU builds need not be compatible. */
         @Test
         void qemuVersionsNeedNotMatch() {
             var unverified =
@@ -315,7 +319,7 @@ class VmMirrorTest {
             assertIgnored(stable, BOTH_UP, new VmInput.Stabilized(E8));
         }
 
-        /** The guest ran for long enough; its copy did not. */
+        /** The guest has run long enough to count as stable, but its mirror has not. */
         @Test
         void guestStabilizationKeepsMirrorFailureCount() {
             var newlyMirrored = new Running(MIRRORED.vm().withFailures(1).withSecondarySearch(1, List.of()), ALPHA_REPLICA);
@@ -373,7 +377,7 @@ class VmMirrorTest {
             assertNoMirrorCreated(EVACUATING_BETA, "beta: it is in maintenance");
         }
 
-        /** That is advice: a copy there is better than none. */
+        /** Quarantine is advisory: a mirror on a quarantined server is better than none. */
         @Test
         void usesQuarantinedServerOnlyAsLastResort() {
             var quarantined = quarantined(upServer(BETA, I1, 4096));
@@ -389,7 +393,6 @@ class VmMirrorTest {
                             Pairing.class, pairing -> assertThat(pairing.candidate()).isEqualTo(GAMMA));
         }
 
-        /** It was lost so often that it is quarantined. */
         private static ServerView quarantined(ServerView server) {
             return new ServerView(
                     server.name(),
@@ -427,7 +430,9 @@ class VmMirrorTest {
             assertThat(VmPendingActions.pendingActions(solo)).contains(GO_SOLO);
         }
 
-        /** safety.md 2: outdated in the journal first, then the write is acknowledged. */
+        /**
+         * The journal marks the mirror as outdated before the write is acknowledged (safety.md 2).
+         */
         @Test
         void dropsMirrorThatMissesWrite() {
             assertMirrorDropped(WRITE_MISSED, BOTH_UP);
@@ -439,7 +444,7 @@ class VmMirrorTest {
             assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(E8))).isInstanceOf(Pairing.class);
         }
 
-        /** safety.md 7. */
+        /** Only the server that runs the guest is trusted to report a lost peer (safety.md 7). */
         @Test
         void ignoresPeerLossReportedByMirror() {
             assertIgnored(
@@ -488,8 +493,8 @@ class VmMirrorTest {
         }
 
         /**
-         * Its server may be lost in a moment, and then the copy is all there is: it has every write
-         * that was acknowledged.
+         * The primary's server may have failed. The mirror would then be the only copy left, and it
+         * still has every acknowledged write.
          */
         @Test
         void keepsMirrorWhilePrimaryIsUnreachable() {
@@ -517,7 +522,7 @@ class VmMirrorTest {
             assertThat(stateAfter(upgraded, TICK)).isInstanceOf(GoingSolo.class);
         }
 
-        /** The journal would refuse it. */
+        /** The journal would refuse to let a primary on a fenced server go solo. */
         @Test
         void ignoresMissedWriteReportedByLostServer() {
             assertIgnored(MIRRORED, ONLY_BETA_UP, WRITE_MISSED);
@@ -552,7 +557,10 @@ class VmMirrorTest {
             assertThat(VmStateMachine.vm(running).upToDateServers()).containsExactly(ALPHA);
         }
 
-        /** Nobody lives by a mirror's word, as one of two in lockstep does. */
+        /**
+         * A lockstep secondary could keep the primary running after its server's lease has expired.
+         * A mirror cannot.
+         */
         @Test
         void leaseExpiryAllowsRestartWithoutWaitingForMirror() {
             var decision = assertAccepted(MIRRORED, ONLY_BETA_UP, serverLost(ALPHA_REPLICA));
@@ -570,7 +578,10 @@ class VmMirrorTest {
             assertThat(VmStateMachine.vm(starting).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
-        /** Held up on its way, of a primary that still runs somewhere. */
+        /**
+         * A report of a missed write can arrive after the failover has begun. Going solo would then
+         * mark the mirror as outdated, although the failover needs it.
+         */
         @Test
         void fencedPrimaryNeverGoesSolo() {
             var failingOver = stateAfter(MIRRORED, ONLY_BETA_UP, serverLost(ALPHA_REPLICA));
@@ -578,7 +589,10 @@ class VmMirrorTest {
             assertIgnored(failingOver, ONLY_BETA_UP, new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no connection"));
         }
 
-        /** Or a lease would be no proof for it, as for one that may live by another's word. */
+        /**
+         * A terminating replica is treated as a peer that could keep the new primary running
+         * without a lease. If the old mirror stayed on that list, it would block the next failover.
+         */
         @Test
         void treatsMirrorAsTerminatedOnceVmStartsOnItsServer() {
             var onBeta = runRight(E8.next(), BETA, I1);
@@ -606,7 +620,7 @@ class VmMirrorTest {
             assertThat(VmStateMachine.vm(starting).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
-        /** What keeps failing here may do better there. */
+        /** Beta is chosen because it has the disks, although gamma has more free memory. */
         @Test
         void repeatedlyFailingVmRestartsOnMirrorServer() {
             var threeServers = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 2048), upServer(GAMMA, I1, 8192));
@@ -676,7 +690,6 @@ class VmMirrorTest {
         private static final VmDecisionContext DIFFERENT_QEMUS =
                 context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096, Samples.OTHER_QEMU));
 
-        /** It is better than nothing. */
         @Test
         void keepsMirrorUntilServerCanHostSecondary() {
             var upgraded = (Running) stateAfter(MIRRORED, DIFFERENT_QEMUS, new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
@@ -704,7 +717,6 @@ class VmMirrorTest {
         private static final Syncing MIGRATING =
                 new Syncing(mirroredVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 40);
 
-        /** Nobody knows what they run VMs with. */
         private static VmDecisionContext withoutQemuInfo(VmDecisionContext context) {
             return context(
                     context.view().servers().stream()
@@ -733,7 +745,7 @@ class VmMirrorTest {
             var nextEpoch = E8.next();
             assertThat(reserveDecision.actions()).containsExactly(new VmAction.Reserve(BETA, nextEpoch, MEMORY_MIB));
 
-            // What it has reserved is not free any more.
+            // The memory that the VM has reserved on beta no longer shows as free.
             var afterReservation = context(serverInMaintenance(ALPHA, I2, false), upServer(BETA, I1, 0));
             var reserving = applyEvents(cleanedUp, reserveDecision.events());
             assertThat(VmPendingActions.pendingActions(reserving)).contains(new VmAction.Reserve(BETA, nextEpoch, MEMORY_MIB));
@@ -795,7 +807,7 @@ class VmMirrorTest {
                             GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(ALPHA_REPLICA));
         }
 
-        /** One pause, and the next try: no mirror in between. */
+        /** The migration is retried right after the backoff. No mirror is created in between. */
         @Test
         void retriesFailedMigration() {
             var refusals = List.of(new PlacementRefusal(BETA, "migration failed", true));
@@ -812,7 +824,7 @@ class VmMirrorTest {
             assertThat(stateAfter(SYNCING, EVACUATING_ALPHA, TICK)).isInstanceOf(GoingSolo.class);
         }
 
-        /** A mirror in between says nothing of what failed. */
+        /** A successful mirror sync does not show that a migration would now succeed. */
         @Test
         void newMirrorDoesNotResetMigrationFailures() {
             var failedRepeatedly = mirroredVm().with(E8).withSecondarySearch(5, List.of());
@@ -837,14 +849,17 @@ class VmMirrorTest {
             assertThat(stateAfter(failed, EVACUATING_ALPHA_WITH_RESTART, TICK)).isNotInstanceOf(Pairing.class);
         }
 
-        /** Not here again, although the copy there is still being ended. */
+        /**
+         * The VM must not restart on alpha just because the mirror on beta is still terminating.
+         */
         @Test
         void restartsOnMirrorServerWhenMigrationIsImpossible() {
             var context =
                     context(
                             Samples.serverInMaintenance(ALPHA, I2, true),
                             upServer(BETA, I1, 4096, Samples.OTHER_QEMU));
-            // A server that came just now has not told yet whether it can take it running.
+            // A server that has just joined has not reported its QEMU yet, so a migration may still
+            // be possible.
             assertIgnored(MIRRORED, withoutQemuInfo(EVACUATING_ALPHA_WITH_RESTART), TICK);
             var stopping = (Stopping) stateAfter(MIRRORED, context, TICK);
             assertThat(stopping.kill()).isFalse();

@@ -53,7 +53,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Which server a VM is to start on, and when it looks again after it found none. */
+/** Tests which server a VM starts on, and when placement is retried if no server is eligible. */
 class VmPlacementTest {
     private static final List<ServerName> NONE = List.of();
 
@@ -69,9 +69,9 @@ class VmPlacementTest {
     }
 
     /**
-     * What lies at the same path elsewhere is another disk.
-     *
-     * @param locationRecorded whether its state says where that is, which those of an earlier Belay do not
+     * The VM cannot fail over, because the same path on another server is a different file.
+     * @param locationRecorded false to simulate an earlier Belay release, which did not record the
+     * disk's server
      */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
@@ -145,7 +145,7 @@ class VmPlacementTest {
                 .contains("beta: not responding, and fencing is suspended");
     }
 
-    /** Or two that refuse would be asked in turn, without a pause. */
+    /** Without the wait, two full servers would be asked in a busy loop. */
     @Test
     void waitsAfterAllServersHaveRefused() {
         var placing = new Placing(enabledVm(), BETA, List.of(new PlacementRefusal(ALPHA, "full", true)));
@@ -166,7 +166,10 @@ class VmPlacementTest {
                 .contains(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(seconds), E7));
     }
 
-    /** Or the journal would get a new event at each look. */
+    /**
+     * Changed refusals are written to the journal, so an unstable order would add an event on every
+     * retry.
+     */
     @Test
     void refusalsDoNotDependOnOrderOfServersOrClaims() {
         var alpha = downServer(ALPHA, I2);

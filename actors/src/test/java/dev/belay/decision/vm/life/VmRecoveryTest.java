@@ -48,7 +48,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** How often, after which pause and where a VM starts again, and what its report says of it. */
+/** Tests when and where a failed VM restarts, and the contents of its failover report. */
 class VmRecoveryTest {
     private static final RunRight NEXT_RUN_RIGHT = runRight(E8, ALPHA, I2);
     private static final VmAction SCHEDULE_STABILIZED = new VmAction.ScheduleStabilized(Duration.ofSeconds(60), E7);
@@ -142,7 +142,6 @@ class VmRecoveryTest {
                     .containsExactly(new VmAction.StartReplica(NEXT_RUN_RIGHT, SPEC, DiskHistory.NONE));
         }
 
-        /** Whatever its failures: nobody else has the newest bytes of its disks. */
         @Test
         void restartsInPlaceWhenNoOtherServerHasUpToDateDisks() {
             var state = new BackingOff(lockstepVm().withFailures(9), ALPHA_REPLICA, Duration.ofSeconds(30));
@@ -277,7 +276,10 @@ class VmRecoveryTest {
             assertThat(VmStateMachine.vm(stopped).reports()).hasSize(1);
         }
 
-        /** It lost the other one of two, is to be stopped, and dies before it was told. */
+        /**
+         * In this state, the stop is deferred until the lockstep pair has split. QEMU dies before
+         * then.
+         */
         @Test
         void crashStartsNoFailoverWhenStopWasRequested() {
             var vm = lockstepVm().with(E8).withTerminatingReplica(BETA_REPLICA).withDesiredState(DesiredState.STOPPED, false);

@@ -25,7 +25,9 @@ import dev.belay.model.DesiredState;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** A stop is asked of the guest, or is a kill: also one that comes after it was only asked. */
+/**
+ * Tests graceful and forced stop requests, including a forced stop that follows a graceful stop.
+ */
 class VmRequestsTest {
     private static final VmInput GRACEFUL_STOP = new VmInput.Stop(false);
     private static final VmInput FORCED_STOP = new VmInput.Stop(true);
@@ -77,7 +79,7 @@ class VmRequestsTest {
         assertThat(actions(stopPending, FORCED_STOP)).containsExactly(KILL_PRIMARY);
     }
 
-    /** Neither answered when it was asked. */
+    /** A graceful stop stays pending if neither server is reachable when it is requested. */
     @Test
     void forcedStopOverridesPendingStopOfLockstepVm() {
         var vm = lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA).withDesiredState(DesiredState.STOPPED, false);

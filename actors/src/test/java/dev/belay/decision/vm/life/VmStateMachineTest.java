@@ -55,7 +55,11 @@ import java.util.List;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
-/** One example per rule of a VM's life. */
+/**
+ * Tests each rule of the VM lifecycle with one example. Every start creates a replica (the VM's
+ * process) with the next epoch number. A server's incarnation number increases when it reboots or
+ * is fenced. A fencing proof confirms that an incarnation runs no VMs.
+ */
 class VmStateMachineTest {
     private static final VmState RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
     private static final RunRight STALE_RUN_RIGHT = runRight(E6, ALPHA, I2);

@@ -43,7 +43,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What is told of a VM in each state while alpha is to be empty. */
+/** Tests the evacuation status of a VM in each state. The server being evacuated is alpha. */
 class VmEvacuationStatusTest {
     private static final RunRight PRIMARY_ON_BETA = runRight(E7, BETA, I1);
     private static final RunRight SECONDARY_ON_ALPHA = runRight(E8, ALPHA, I2);

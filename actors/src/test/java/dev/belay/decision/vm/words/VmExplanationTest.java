@@ -52,7 +52,7 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What an operator reads of a VM: where it stands, and what can be done. */
+/** Tests the text that describes a VM's state to the operator and suggests what to do. */
 class VmExplanationTest {
     private static String explain(VmState state, VmDecisionContext context) {
         return VmExplanation.of(state, context.view());
@@ -213,7 +213,9 @@ class VmExplanationTest {
         assertThat(VmExplanation.of(running, disarmed)).contains("disarmed until");
     }
 
-    /** Another server has room and disks, and could not start it all the same. */
+    /**
+     * Without quorum, another server cannot start the VM even if it has the capacity and the disks.
+     */
     @Test
     void reportsDegradedWhenNextFailureWouldLoseQuorum() {
         var witness = new ServerName("witness");

@@ -13,10 +13,11 @@ import java.util.Map;
 import java.util.TreeSet;
 
 /**
- * One file per stored type and version, written once and read by each later build: the only way to
- * notice that a record was changed whose old bytes are still in somebody's journal.
+ * Detects incompatible changes to records that existing clusters have already stored. Each manifest
+ * (a stored type and its version) has a golden file with a serialized sample. The file is written
+ * once, and every later build must be able to read it.
  *
- * <p>Run with {@code -Dgolden.write=true} to write the files of new manifests. An existing file is
+ * <p>Run with {@code -Dgolden.write=true} to write the files for new manifests. An existing file is
  * never overwritten.
  */
 public final class GoldenFiles {
@@ -25,12 +26,11 @@ public final class GoldenFiles {
     private GoldenFiles() {}
 
     /**
-     * Checks that each persisted manifest has a sample and a file, that each file reads as its
-     * sample, and that no file is left that nobody reads. The sample of an upcast manifest is the
-     * present object.
-     *
-     * @param directory in the sources, like {@code src/test/resources/golden}
-     * @throws AssertionError naming all that is wrong
+     * Checks that each persisted manifest has a sample and a file, that each file deserializes to
+     * its sample, and that no file is unused. For a legacy manifest, the sample is the expected
+     * result of converting to the current type.
+     * @param directory the directory of the golden files, such as {@code src/test/resources/golden}
+     * @throws AssertionError if any check fails; the message lists all problems
      */
     public static void check(
             Collection<? extends KryoTypes> types, Path directory, Map<String, ?> samples) {

@@ -24,8 +24,8 @@ import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Makes values of a record's type by chance: of a sealed interface any record, of an enum any
- * constant. So nobody has to think of an example for what is new.
+ * Generates random values of records, sealed interfaces and enums, so that tests cover new types
+ * without handwritten samples.
  */
 public final class RandomValueGenerator {
     private static final List<String> SAMPLE_STRINGS = List.of("web", "alpha", "bravo", "a-1");
@@ -36,14 +36,14 @@ public final class RandomValueGenerator {
     private final List<Class<?>> typeVariableCandidates;
     private final Predicate<Class<?>> subtypeFilter;
 
-    // Reflection takes longer than all else here.
+    // Cached because reflection dominates the running time.
     private final Map<Class<?>, List<Class<?>>> subtypes = new HashMap<>();
     private final Map<Class<?>, Constructor<?>> constructors = new HashMap<>();
     private final Map<Class<?>, List<Type>> componentTypes = new HashMap<>();
 
     private UnaryOperator<Object> recordTransform = UnaryOperator.identity();
 
-    /** For values without actors and type variables. */
+    /** Creates a generator for types without actor references or type variables. */
     public RandomValueGenerator(Random random) {
         this.random = random;
         this.actorRef = Optional.empty();
@@ -52,10 +52,11 @@ public final class RandomValueGenerator {
     }
 
     /**
-     * @param actorRef whoever is meant where a message names an actor
-     * @param typeVariableCandidates what a type variable may stand for
-     * @param subtypeFilter whether nodes ever say a record to each other: some of a sealed interface never
-     *     leave their node
+     * Creates a generator for messages.
+     * @param actorRef the value of every actor reference
+     * @param typeVariableCandidates the types to substitute for type variables
+     * @param subtypeFilter selects which subtypes of a sealed interface are generated, so that
+     * subtypes that are never serialized can be excluded
      */
     public RandomValueGenerator(
             Random random,
@@ -68,7 +69,7 @@ public final class RandomValueGenerator {
         this.typeVariableCandidates = typeVariableCandidates;
     }
 
-    /** A value of which each record has passed through {@code transform}. */
+    /** Generates a value, applying the transform to every record in it. */
     public Object generate(Type type, UnaryOperator<Object> transform) {
         recordTransform = transform;
         try {
@@ -132,7 +133,6 @@ public final class RandomValueGenerator {
         };
     }
 
-    /** The records of a sealed interface, and of those below it. */
     private static Stream<Class<?>> leafSubtypes(Class<?> type) {
         return type.isSealed()
                 ? Arrays.stream(type.getPermittedSubclasses()).flatMap(RandomValueGenerator::leafSubtypes)
@@ -165,7 +165,7 @@ public final class RandomValueGenerator {
         }
     }
 
-    /** Some records refuse some values: then others are tried. */
+    /** Generates a record, retrying if its constructor rejects the random arguments. */
     private Object generateRecord(Class<?> type) {
         var components =
                 componentTypes.computeIfAbsent(
@@ -180,7 +180,7 @@ public final class RandomValueGenerator {
             try {
                 return recordTransform.apply(constructor.newInstance(values));
             } catch (InvocationTargetException _) {
-                // Others may do.
+                // Retry with other arguments.
             } catch (ReflectiveOperationException e) {
                 throw new IllegalArgumentException("Cannot instantiate " + type, e);
             }

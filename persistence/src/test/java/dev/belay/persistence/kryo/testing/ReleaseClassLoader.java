@@ -9,8 +9,8 @@ import java.nio.file.Path;
 import java.util.Objects;
 
 /**
- * Belay's own classes as a release had them, beside the present ones. What they use of others is
- * what this build has.
+ * Loads Belay's classes from an earlier release, alongside the current classes. Third-party
+ * dependencies are shared with the current build.
  */
 public final class ReleaseClassLoader extends URLClassLoader {
     private ReleaseClassLoader(URL... jars) {

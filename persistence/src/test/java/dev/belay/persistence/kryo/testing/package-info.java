@@ -1,4 +1,4 @@
-/** Tests of the test helpers. */
+/** Helpers for serialization tests, and the tests of those helpers. */
 @NullMarked
 package dev.belay.persistence.kryo.testing;
 
