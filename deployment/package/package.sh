@@ -188,7 +188,7 @@ make_stage() {
   quietly "compiling the lab's clock" "$log" make_clock
   quietly "writing man page and completion" "$log" add_system_files
   echo "$deb_version" >"$home/version"
-  sed -n 's/.* int NEWEST = \([0-9]*\);/\1/p' "$root/actors/src/main/java/dev/belay/cluster/ClusterVersion.java" >"$home/speaks"
+  sed -n 's/.* int NEWEST = \([0-9]*\);/\1/p' "$root/actors/src/main/java/dev/belay/cluster/version/ClusterVersion.java" >"$home/speaks"
   [ -s "$home/speaks" ] || die "cannot find NEWEST in ClusterVersion.java"
   quietly "writing the SBOM" "$log" "$root/deployment/package/sbom.sh" "$home"
   chmod -R u+rwX,go+rX,go-w "$stage"

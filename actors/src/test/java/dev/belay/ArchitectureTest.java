@@ -23,11 +23,11 @@ class ArchitectureTest {
     void modelDependsOnlyOnJdk() {
         classes()
                 .that()
-                .resideInAPackage("dev.belay.model")
+                .resideInAPackage("dev.belay.model..")
                 .should()
                 .onlyDependOnClassesThat()
                 .resideInAnyPackage(
-                        "dev.belay.model",
+                        "dev.belay.model..",
                         "java.lang..",
                         "java.util..",
                         "java.time..",
@@ -44,7 +44,7 @@ class ArchitectureTest {
                 .onlyDependOnClassesThat()
                 .resideInAnyPackage(
                         "dev.belay.decision..",
-                        "dev.belay.model",
+                        "dev.belay.model..",
                         "java.lang..",
                         "java.util..",
                         "java.time..",
@@ -56,7 +56,7 @@ class ArchitectureTest {
     void decisionLogicDoesNotReadClock() {
         noClasses()
                 .that()
-                .resideInAnyPackage("dev.belay.decision..", "dev.belay.model")
+                .resideInAnyPackage("dev.belay.decision..", "dev.belay.model..")
                 .should()
                 .callMethodWhere(
                         new DescribedPredicate<JavaMethodCall>("a clock is read") {
@@ -77,7 +77,7 @@ class ArchitectureTest {
     void decisionLogicUsesNoRandomnessOrConcurrency() {
         noClasses()
                 .that()
-                .resideInAnyPackage("dev.belay.decision..", "dev.belay.model")
+                .resideInAnyPackage("dev.belay.decision..", "dev.belay.model..")
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("java.util.random..", "java.util.concurrent..")
@@ -116,7 +116,7 @@ class ArchitectureTest {
     void clusterAndReplicaPackagesDoNotDependOnEntities() {
         noClasses()
                 .that()
-                .resideInAnyPackage("dev.belay.cluster", "dev.belay.replica")
+                .resideInAnyPackage("dev.belay.cluster..", "dev.belay.replica")
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage(

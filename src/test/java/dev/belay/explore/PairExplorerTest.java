@@ -2,7 +2,7 @@ package dev.belay.explore;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.model.ProtectionLevel;
+import dev.belay.model.spec.ProtectionLevel;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Set;

@@ -87,7 +87,7 @@ class ImportTest {
                         "-cp",
                         "../../cluster-node/target/test-classes:"
                                 + System.getProperty("java.class.path"),
-                        "dev.belay.foreign.Exports",
+                        "dev.belay.importer.Exports",
                         format,
                         directory.toString(),
                         DebianServer.buildArtifact("disk").toString(),

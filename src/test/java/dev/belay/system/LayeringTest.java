@@ -1,6 +1,6 @@
 package dev.belay.system;
 
-import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -85,7 +85,7 @@ class LayeringTest {
                 "node",
                 "feature",
                 "cli fencing",
-                "foreign",
+                "adoption", "importer",
                 "config spec",
                 "http qemu tunnel health installed",
                 "tls backup",
@@ -119,25 +119,7 @@ class LayeringTest {
 
     @Test
     void vmDecisionPackagesDependOnlyOnLowerLayers() {
-        layeredArchitecture()
-                .consideringOnlyDependenciesInLayers()
-                .layer("words")
-                .definedBy("dev.belay.decision.vm.words")
-                .layer("life")
-                .definedBy("dev.belay.decision.vm.life")
-                .layer("fit")
-                .definedBy("dev.belay.decision.vm.fit")
-                .layer("state")
-                .definedBy("dev.belay.decision.vm.state")
-                .whereLayer("words")
-                .mayNotBeAccessedByAnyLayer()
-                .whereLayer("life")
-                .mayOnlyBeAccessedByLayers("words")
-                .whereLayer("fit")
-                .mayOnlyAccessLayers("state")
-                .whereLayer("state")
-                .mayNotAccessAnyLayer()
-                .check(classes("dev.belay.decision.vm"));
+        assertLayers("dev.belay.decision.vm", "explanation", "lifecycle", "placement", "state");
     }
 
     /**
@@ -159,11 +141,11 @@ class LayeringTest {
         }
         assertThat(dependencies.keySet().stream().filter(typeName -> isReachable(typeName, typeName, dependencies)))
                 .isSubsetOf(
-                        "dev.belay.decision.vm.life.BorrowedDisks",
-                        "dev.belay.decision.vm.life.VmMirror",
-                        "dev.belay.decision.vm.life.VmPairing",
-                        "dev.belay.decision.vm.life.VmRunning",
-                        "dev.belay.decision.vm.life.VmSolo");
+                        "dev.belay.decision.vm.lifecycle.BorrowedDisks",
+                        "dev.belay.decision.vm.lifecycle.VmMirror",
+                        "dev.belay.decision.vm.lifecycle.VmPairing",
+                        "dev.belay.decision.vm.lifecycle.VmRunning",
+                        "dev.belay.decision.vm.lifecycle.VmSolo");
     }
 
     private static String topLevelName(JavaClass type) {
@@ -182,49 +164,17 @@ class LayeringTest {
         return visited.contains(to);
     }
 
-    /** top → pair → replica → disk, network, qmp → host; disk → image; uplink → network. */
     @Test
     void qemuPackagesDependOnlyOnLowerLayers() {
-        layeredArchitecture()
-                .consideringOnlyDependenciesInLayers()
-                .layer("top")
-                .definedBy("dev.belay.qemu")
-                .layer("pair")
-                .definedBy("dev.belay.qemu.pair")
-                .layer("uplink")
-                .definedBy("dev.belay.qemu.uplink")
-                .layer("replica")
-                .definedBy("dev.belay.qemu.replica")
-                .layer("disk")
-                .definedBy("dev.belay.qemu.disk")
-                .layer("image")
-                .definedBy("dev.belay.qemu.image")
-                .layer("network")
-                .definedBy("dev.belay.qemu.network")
-                .layer("qmp")
-                .definedBy("dev.belay.qemu.qmp")
-                .layer("host")
-                .definedBy("dev.belay.qemu.host")
-                .whereLayer("top")
-                .mayNotBeAccessedByAnyLayer()
-                .whereLayer("pair")
-                .mayOnlyBeAccessedByLayers("top")
-                .whereLayer("uplink")
-                .mayNotBeAccessedByAnyLayer()
-                .whereLayer("uplink")
-                .mayOnlyAccessLayers("network", "host")
-                .whereLayer("replica")
-                .mayOnlyBeAccessedByLayers("top", "pair")
-                .whereLayer("disk")
-                .mayOnlyAccessLayers("image", "host")
-                .whereLayer("image")
-                .mayOnlyAccessLayers("host")
-                .whereLayer("network")
-                .mayOnlyAccessLayers("host")
-                .whereLayer("qmp")
-                .mayOnlyAccessLayers("host")
-                .whereLayer("host")
-                .mayNotAccessAnyLayer()
-                .check(classes("dev.belay.qemu"));
+        assertLayers("dev.belay.qemu", ". uplink", "pair backup", "lockstep migration", "mirror", "replication", "replica", "guest watchdog", "runtime", "libvirt", "disk", "image network qmp", "host");
+noClasses().that().resideInAPackage("dev.belay.qemu.disk").should().dependOnClassesThat().resideInAnyPackage("..qemu.network", "..qemu.qmp").check(classes("dev.belay.qemu"));
+noClasses().that().resideInAPackage("dev.belay.qemu.uplink").should().dependOnClassesThat().haveNameMatching("dev.belay.qemu.(?!uplink|network|host).*").check(classes("dev.belay.qemu"));
+}
+
+@Test
+void clusterModelAndRaftPackagesDependOnlyOnLowerLayers() {
+assertLayers("dev.belay.cluster", "liveness", "lease version", ".");
+assertLayers("dev.belay.model", "spec", ".");
+assertLayers("dev.belay.persistence.raft", ".", "voter", "store", "codec");
     }
 }

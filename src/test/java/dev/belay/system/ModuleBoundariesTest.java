@@ -100,10 +100,10 @@ class ModuleBoundariesTest {
                         "dev.belay.qemu..",
                         "dev.belay.node..",
                         "dev.belay.config",
-                        // The two "foreign" packages convert disks with qemu-img and adopt VMs from
+                        // These two packages convert disks with qemu-img and adopt VMs from
                         // libvirt.
-                        "dev.belay.foreign.disk",
-                        "dev.belay.foreign.libvirt",
+                        "dev.belay.importer.disk",
+                        "dev.belay.adoption",
                         "dev.belay.doctor..")
                 // These benchmarks run QEMU without Belay, as a baseline.
                 .and()

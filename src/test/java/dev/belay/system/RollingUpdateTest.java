@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.lab.TestVm;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -3,7 +3,7 @@ package dev.belay.bench;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.LabException;
-import dev.belay.model.KernelBoot;
+import dev.belay.model.spec.KernelBoot;
 import dev.belay.os.Directories;
 import dev.belay.os.Tool;
 import dev.belay.os.Await;

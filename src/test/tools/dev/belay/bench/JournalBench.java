@@ -2,7 +2,7 @@ package dev.belay.bench;
 
 import com.typesafe.config.ConfigFactory;
 import dev.belay.lab.LabException;
-import dev.belay.persistence.raft.JournalSettings;
+import dev.belay.persistence.raft.voter.JournalSettings;
 import dev.belay.persistence.raft.JournalSetup;
 import dev.belay.persistence.raft.RaftJournal;
 import java.io.IOException;

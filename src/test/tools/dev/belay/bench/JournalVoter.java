@@ -2,7 +2,7 @@ package dev.belay.bench;
 
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
-import dev.belay.persistence.raft.JournalSettings;
+import dev.belay.persistence.raft.voter.JournalSettings;
 import dev.belay.persistence.raft.RaftJournal;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -6,7 +6,7 @@ import dev.belay.bench.GuestLoadGenerator.Output;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
 import dev.belay.lab.TestVm;
-import dev.belay.model.KernelBoot;
+import dev.belay.model.spec.KernelBoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package dev.belay.explore;
 
-import dev.belay.model.ProtectionLevel;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;

@@ -1,6 +1,6 @@
 package dev.belay.explore;
 
-import dev.belay.model.ProtectionLevel;
+import dev.belay.model.spec.ProtectionLevel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

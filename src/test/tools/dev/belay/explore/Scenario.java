@@ -2,7 +2,7 @@ package dev.belay.explore;
 
 import dev.belay.decision.Component.Health;
 import dev.belay.explore.Step.Verb;
-import dev.belay.model.ProtectionLevel;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;

@@ -1,7 +1,7 @@
 package dev.belay.explore;
 
 import dev.belay.decision.Component.Health;
-import dev.belay.model.ProtectionLevel;
+import dev.belay.model.spec.ProtectionLevel;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;

@@ -1,8 +1,8 @@
 package dev.belay.explore;
 
 import dev.belay.decision.VmInput;
-import dev.belay.model.ProtectionLevel;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.spec.VmSpec;
 
 /** The user requests for a VM. A {@link Step} refers to them by ordinal. */
 enum VmRequestKind {

@@ -5,7 +5,7 @@ import dev.belay.decision.Component.Health;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.fit.VmPriority;
+import dev.belay.decision.vm.placement.VmPriority;
 import dev.belay.explore.Message.Envelope;
 import dev.belay.explore.Message.EntityId;
 import dev.belay.model.Incarnation;

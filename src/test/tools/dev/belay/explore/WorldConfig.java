@@ -1,13 +1,13 @@
 package dev.belay.explore;
 
 import dev.belay.decision.QemuInfo;
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.LeaseTerms;
-import dev.belay.model.ProtectionLevel;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
-import dev.belay.model.KernelBoot;
+import dev.belay.model.spec.KernelBoot;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

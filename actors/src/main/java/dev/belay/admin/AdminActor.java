@@ -1,7 +1,7 @@
 package dev.belay.admin;
 
-import dev.belay.cluster.ClusterVersion;
-import dev.belay.cluster.NodeVersions;
+import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.cluster.version.NodeVersions;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.VmInput;

@@ -1,6 +1,6 @@
 package dev.belay.admin;
 
-import dev.belay.cluster.NodeReport;
+import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.cluster.ClusterView;

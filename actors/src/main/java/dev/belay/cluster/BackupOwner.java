@@ -3,7 +3,7 @@ package dev.belay.cluster;
 import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;

@@ -14,11 +14,11 @@ import dev.belay.decision.server.ServerEventApplier;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.status.ValidityPeriod;
-import dev.belay.decision.vm.fit.UnreachablePairs;
-import dev.belay.decision.vm.fit.FailoverCapacity;
-import dev.belay.decision.vm.fit.StartOrder;
-import dev.belay.decision.vm.fit.VmPriority;
-import dev.belay.decision.vm.life.VmPendingActions;
+import dev.belay.decision.vm.placement.UnreachablePairs;
+import dev.belay.decision.vm.placement.FailoverCapacity;
+import dev.belay.decision.vm.placement.StartOrder;
+import dev.belay.decision.vm.placement.VmPriority;
+import dev.belay.decision.vm.lifecycle.VmPendingActions;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -308,7 +308,7 @@ public final class ClusterModel implements AutoCloseable {
         }
     }
 
-    void updateBrokenLinks(Map<ServerName, List<ServerName>> links) {
+    public void updateBrokenLinks(Map<ServerName, List<ServerName>> links) {
         if (!brokenLinks.equals(links)) {
             brokenLinks = Map.copyOf(links);
             changeCount.incrementAndGet();

@@ -18,7 +18,7 @@ public final class DisarmCountdown {
      * The time left in a disarm period.
      * @param number the sequence number of the period, or 0 if no countdown has started
      */
-    record Remaining(long number, Duration duration) {}
+    public record Remaining(long number, Duration duration) {}
 
     /** Clock differences up to this size are too small to matter in the displayed end time. */
     private static final Duration CLOCK_TOLERANCE = Duration.ofSeconds(2);
@@ -47,7 +47,7 @@ public final class DisarmCountdown {
      * Starts counting down the given duration, unless this period or a later period is already
      * being counted.
      */
-    synchronized void start(long disarmNumber, Duration duration) {
+    public synchronized void start(long disarmNumber, Duration duration) {
         if (disarmNumber > currentDisarmNumber) {
             currentDisarmNumber = disarmNumber;
             adjustedPeriod = Optional.empty();
@@ -55,7 +55,7 @@ public final class DisarmCountdown {
         }
     }
 
-    synchronized Remaining remaining() {
+    public synchronized Remaining remaining() {
         var duration = Duration.ofNanos(currentDisarmNumber == 0 ? 0 : deadlineNanos - nanoClock.getAsLong());
         return new Remaining(currentDisarmNumber, duration.isNegative() ? Duration.ZERO : duration);
     }

@@ -20,7 +20,7 @@ import scala.jdk.javaapi.CollectionConverters;
  * <p>This works only if every node monitors all others. The {@code monitored-by-nr-of-members}
  * setting ensures that.
  */
-final class PartitionView {
+public final class PartitionView {
     private final UniqueAddress self;
     private final Set<UniqueAddress> members;
     private final boolean isMajority;
@@ -29,7 +29,7 @@ final class PartitionView {
     /** For each unreachable node, the nodes that cannot reach it. */
     private final Map<UniqueAddress, Set<UniqueAddress>> observersByUnreachable = new HashMap<>();
 
-    PartitionView(
+    public PartitionView(
             UniqueAddress self,
             Set<UniqueAddress> members,
             Set<UniqueAddress> voters,
@@ -63,7 +63,7 @@ final class PartitionView {
         return isReachedByMajoritySide(node) && !(isDowningOtherNode && hasHigherAddressOnBrokenLink(node));
     }
 
-    boolean isReachedByMajoritySide(UniqueAddress node) {
+    public boolean isReachedByMajoritySide(UniqueAddress node) {
         return isMajority
                 && localSide.stream()
                         .filter(member -> !member.equals(node))

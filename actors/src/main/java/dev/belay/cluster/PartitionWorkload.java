@@ -32,7 +32,7 @@ public final class PartitionWorkload extends Setup {
         this.hasQuorum = hasQuorum;
     }
 
-    boolean hasQuorum() {
+    public boolean hasQuorum() {
         return hasQuorum.getAsBoolean();
     }
 

@@ -37,7 +37,7 @@ public final class ReconnectingServers extends Setup {
      * @param runId identifies the responding process, if any
      * @param now the time on a monotonic clock
      */
-    synchronized void onProbeResult(
+    public synchronized void onProbeResult(
             String address, ConnectResult result, Optional<String> runId, Duration now) {
         if (runId.isPresent()) {
             var reconnectedAt =
@@ -54,7 +54,7 @@ public final class ReconnectingServers extends Setup {
     }
 
     /** Ends a server's grace period because its heartbeats are reaching this node. */
-    synchronized void onHeartbeat(String address) {
+    public synchronized void onHeartbeat(String address) {
         byAddress.computeIfPresent(
                 address, (_, previous) -> new ProbeState(previous.runId(), previous.isUnresponsive(), Optional.empty()));
     }

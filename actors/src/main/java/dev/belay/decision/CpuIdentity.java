@@ -1,7 +1,7 @@
 package dev.belay.decision;
 
-import dev.belay.model.CpuFlags;
-import dev.belay.model.CpuLevel;
+import dev.belay.model.spec.CpuFlags;
+import dev.belay.model.spec.CpuLevel;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;

@@ -1,10 +1,10 @@
 package dev.belay.decision;
 
 import dev.belay.model.WireName;
-import dev.belay.model.DiskKind;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package dev.belay.decision;
 
 import dev.belay.model.WireName;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.ServerName;
 import java.util.Collections;

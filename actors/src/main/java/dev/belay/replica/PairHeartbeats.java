@@ -1,7 +1,7 @@
 package dev.belay.replica;
 
 import dev.belay.model.WireName;
-import dev.belay.cluster.LeaseRenewer;
+import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.cluster.SelfDowned;
 import dev.belay.decision.replica.PeerSilenceDetector;
 import dev.belay.decision.replica.ReplicaState.ActivePair;

@@ -13,7 +13,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Failures;
 import dev.belay.os.TimeMark;
 import java.util.Optional;

@@ -2,13 +2,13 @@ package dev.belay.replica;
 
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.CdromSpec;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;

@@ -1,6 +1,6 @@
 package dev.belay.replica;
 
-import dev.belay.cluster.QemuBuilds;
+import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
@@ -8,7 +8,7 @@ import dev.belay.decision.status.Concern;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

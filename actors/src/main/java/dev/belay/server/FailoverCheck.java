@@ -1,8 +1,8 @@
 package dev.belay.server;
 
-import dev.belay.decision.vm.fit.FailoverCandidates.Candidate;
+import dev.belay.decision.vm.placement.FailoverCandidates.Candidate;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Comparator;

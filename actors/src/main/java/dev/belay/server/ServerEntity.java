@@ -1,7 +1,7 @@
 package dev.belay.server;
 
 import dev.belay.model.WireName;
-import dev.belay.cluster.ServerFailureDetector;
+import dev.belay.cluster.liveness.ServerFailureDetector;
 import dev.belay.decision.Decision;
 import dev.belay.decision.access.RequestAudited;
 import dev.belay.decision.cluster.ClusterStateMachine;

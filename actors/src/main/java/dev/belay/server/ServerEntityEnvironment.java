@@ -1,6 +1,6 @@
 package dev.belay.server;
 
-import dev.belay.cluster.ServerFailureDetector;
+import dev.belay.cluster.liveness.ServerFailureDetector;
 import dev.belay.decision.server.ServerAction;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.ServerName;

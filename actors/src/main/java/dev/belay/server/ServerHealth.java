@@ -2,10 +2,10 @@ package dev.belay.server;
 
 import dev.belay.decision.Component;
 import dev.belay.decision.server.ServerInput;
-import dev.belay.decision.vm.fit.FailoverCandidates.Candidate;
+import dev.belay.decision.vm.placement.FailoverCandidates.Candidate;
 import dev.belay.model.Incarnation;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashMap;

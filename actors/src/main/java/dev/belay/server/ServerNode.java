@@ -1,7 +1,7 @@
 package dev.belay.server;
 
 import dev.belay.model.WireName;
-import dev.belay.cluster.LeaseRenewer;
+import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;

@@ -9,7 +9,7 @@ import dev.belay.model.ClusterImage;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Failures;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;

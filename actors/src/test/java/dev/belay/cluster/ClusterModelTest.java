@@ -9,7 +9,7 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.model.DesiredState;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

@@ -2,8 +2,8 @@ package dev.belay.decision;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.model.CpuFlags;
-import dev.belay.model.CpuLevel;
+import dev.belay.model.spec.CpuFlags;
+import dev.belay.model.spec.CpuLevel;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;

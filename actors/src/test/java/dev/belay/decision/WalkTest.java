@@ -19,10 +19,10 @@ import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerStateMachine;
 import dev.belay.decision.server.ServerDecisionInvariants;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.fit.ServerEligibility;
-import dev.belay.decision.vm.life.VmDecisionContext;
-import dev.belay.decision.vm.life.VmStateMachine;
-import dev.belay.decision.vm.life.VmDecisionInvariants;
+import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.lifecycle.VmDecisionContext;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.lifecycle.VmDecisionInvariants;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -33,7 +33,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -246,7 +246,7 @@ class WalkTest {
                     && syncing.purpose() == PairPurpose.LOCKSTEP) {
                 assertThat(syncing.vm().spec().level())
                         .as("level of a VM that starts lockstep from %s", state)
-                        .isEqualTo(dev.belay.model.ProtectionLevel.SYSTEM);
+                        .isEqualTo(dev.belay.model.spec.ProtectionLevel.SYSTEM);
             }
             if (event instanceof VmEvent.RunRightGranted) {
                 assertThat(VmStateMachine.vm(next).shouldRun()).as("VM started after %s, so its desired state must be RUNNING", input).isTrue();
@@ -438,8 +438,8 @@ class WalkTest {
             case 16 -> new VmInput.HandOver(primary, secondary, true);
             case 14 -> new VmInput.SyncCompleted(primary, secondary, List.of());
             case 15 -> new VmInput.SyncTimedOut(secondary.epoch());
-            case 0 -> new VmInput.SetProtectionLevel(dev.belay.model.ProtectionLevel.RESTART);
-            case 1, 2 -> new VmInput.SetProtectionLevel(dev.belay.model.ProtectionLevel.SYSTEM);
+            case 0 -> new VmInput.SetProtectionLevel(dev.belay.model.spec.ProtectionLevel.RESTART);
+            case 1, 2 -> new VmInput.SetProtectionLevel(dev.belay.model.spec.ProtectionLevel.SYSTEM);
             case 3 -> coinFlip ? new VmInput.Switchover() : new VmInput.Migrate(secondary.server());
             case 4 -> new VmInput.SecondaryReady(secondary, Samples.PAIR_ADDRESS);
             case 5 ->

@@ -3,8 +3,8 @@ package dev.belay.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.cluster.LeaseAuthority;
-import dev.belay.cluster.LeaseRenewer;
+import dev.belay.cluster.lease.LeaseAuthority;
+import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.cluster.SelfDowned;
 import dev.belay.decision.replica.ReplicaState.ActivePair;
 import dev.belay.model.Epoch;

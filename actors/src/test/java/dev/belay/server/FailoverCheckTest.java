@@ -5,9 +5,9 @@ import static org.awaitility.Awaitility.await;
 
 import com.typesafe.config.ConfigFactory;
 import dev.belay.decision.Samples;
-import dev.belay.decision.vm.fit.FailoverCandidates.Candidate;
+import dev.belay.decision.vm.placement.FailoverCandidates.Candidate;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;

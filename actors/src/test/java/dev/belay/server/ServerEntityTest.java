@@ -3,7 +3,7 @@ package dev.belay.server;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
-import dev.belay.cluster.ServerFailureDetector;
+import dev.belay.cluster.liveness.ServerFailureDetector;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerAction;

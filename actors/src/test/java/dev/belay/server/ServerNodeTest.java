@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.typesafe.config.ConfigFactory;
-import dev.belay.cluster.LeaseAuthority.Verdict;
-import dev.belay.cluster.LeaseRenewer;
+import dev.belay.cluster.lease.LeaseAuthority.Verdict;
+import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.Samples;
 import dev.belay.decision.VmAction;

@@ -2,11 +2,11 @@ package dev.belay.doctor;
 
 import dev.belay.qemu.Confinement;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.replica.WatchdogStatus;
+import dev.belay.qemu.watchdog.WatchdogStatus;
 import dev.belay.qemu.replica.LibvirtGuest;
-import dev.belay.qemu.replica.ProcessId;
-import dev.belay.qemu.replica.ReplicaFiles;
-import dev.belay.qemu.replica.ReplicaFiles.Role;
+import dev.belay.qemu.runtime.ProcessId;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package dev.belay.doctor;
 
 import dev.belay.os.Tool;
-import dev.belay.persistence.raft.JournalDiskLatency;
+import dev.belay.persistence.raft.voter.JournalDiskLatency;
 import dev.belay.qemu.host.Mounts;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -1,6 +1,6 @@
 package dev.belay.feature;
 
-import dev.belay.cluster.NodeReport;
+import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.decision.status.Concern;
 import dev.belay.model.ServerName;
 import java.util.List;

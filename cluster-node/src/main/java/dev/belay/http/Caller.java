@@ -9,7 +9,7 @@ import dev.belay.decision.access.SpecPermissions;
 import dev.belay.http.Problem.Code;
 import dev.belay.input.FieldReader;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.model.WireNames;
 import java.time.Instant;
 import java.util.List;

@@ -12,7 +12,7 @@ import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import dev.belay.decision.access.SecretHash;
 import dev.belay.decision.membership.MembershipEvent;
 import dev.belay.input.Mappers;
-import dev.belay.model.AdoptedDomain;
+import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;

@@ -1,14 +1,14 @@
 package dev.belay.input;
 
 import dev.belay.decision.access.Role;
-import dev.belay.model.NicModel;
-import dev.belay.model.DiskBus;
-import dev.belay.model.DiskKind;
-import dev.belay.model.Firmware;
-import dev.belay.model.GuestOs;
-import dev.belay.model.Ipv6;
-import dev.belay.model.ProtectionLevel;
-import dev.belay.model.OnPowerOff;
+import dev.belay.model.spec.NicModel;
+import dev.belay.model.spec.DiskBus;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.Firmware;
+import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.Ipv6;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.spec.OnPowerOff;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package dev.belay.input;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.model.DiskKind;
+import dev.belay.model.spec.DiskKind;
 import java.math.BigDecimal;
 import java.util.List;
 import java.util.Locale;

@@ -1,7 +1,7 @@
 package dev.belay.node;
 
-import dev.belay.cluster.BuildVersion;
-import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.version.BuildVersion;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.config.NodeStartupException;
 import dev.belay.installed.RequiredClusterVersion;
 import dev.belay.os.DurableFile;

@@ -1,7 +1,7 @@
 package dev.belay.node;
 
 import dev.belay.cluster.JournalFeed;
-import dev.belay.cluster.LeaseRenewer;
+import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.config.NodeStartupException;
 import dev.belay.config.Manual;
 import dev.belay.feature.Feature;
@@ -23,7 +23,7 @@ import dev.belay.feature.server.ServerFeature;
 import dev.belay.feature.status.StatusFeature;
 import dev.belay.feature.upgrade.UpgradeFeature;
 import dev.belay.feature.vm.VmFeature;
-import dev.belay.foreign.disk.ImportStagingArea;
+import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.http.Endpoint;
 import dev.belay.http.HttpApi;
 import dev.belay.http.HttpServer;

@@ -1,11 +1,11 @@
 package dev.belay.node;
 
 import dev.belay.cluster.ClusterModel;
-import dev.belay.cluster.VoterShutdownDelay;
+import dev.belay.cluster.liveness.VoterShutdownDelay;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.words.VmEvacuationStatus;
+import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import dev.belay.entity.Reply;
 import dev.belay.model.ServerName;
 import dev.belay.os.TimeMark;

@@ -4,7 +4,7 @@ import dev.belay.cluster.ClusterModel;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.vm.fit.LeaderTransferPolicy;
+import dev.belay.decision.vm.placement.LeaderTransferPolicy;
 import dev.belay.model.ServerName;
 import dev.belay.persistence.raft.RaftJournal;
 import java.util.Set;

@@ -1,7 +1,7 @@
 package dev.belay.node;
 
 import dev.belay.cluster.NodeDirectory;
-import dev.belay.cluster.PeerQemuBuildsPoller;
+import dev.belay.cluster.liveness.PeerQemuBuildsPoller;
 import dev.belay.config.NodeSettings;
 import dev.belay.model.ServerName;
 import dev.belay.qemu.QemuHypervisor;

@@ -1,16 +1,16 @@
 package dev.belay.node;
 
 import dev.belay.cluster.ClusterModel;
-import dev.belay.cluster.ClusterVersion;
-import dev.belay.cluster.ServerFailureDetector;
+import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.cluster.liveness.ServerFailureDetector;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerAction;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.fit.FailoverCandidates;
-import dev.belay.decision.vm.fit.UnreachablePairs;
+import dev.belay.decision.vm.placement.FailoverCandidates;
+import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.entity.ClusterEntity;
 import dev.belay.feature.drill.DrillRunner;

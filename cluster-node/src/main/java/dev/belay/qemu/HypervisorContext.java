@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
 import dev.belay.backup.LocalBackupStore;
-import dev.belay.cluster.PeerQemuBuilds;
+import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.model.VmName;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.DiskCopyFiles;

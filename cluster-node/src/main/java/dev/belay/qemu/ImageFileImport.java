@@ -4,7 +4,7 @@ import dev.belay.job.ProgressLine;
 import dev.belay.job.ProgressJob;
 import dev.belay.model.ByteCount;
 import dev.belay.model.ClusterImage;
-import dev.belay.model.Firmware;
+import dev.belay.model.spec.Firmware;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.BootLayout;

@@ -1,17 +1,17 @@
 package dev.belay.qemu;
 
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.ProtectionLevel;
-import dev.belay.model.NicSpec;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.BootClock;
 import dev.belay.os.Directories;
 import dev.belay.os.TimeMark;

@@ -1,15 +1,15 @@
 package dev.belay.qemu;
 
-import dev.belay.cluster.ClusterVersion;
-import dev.belay.cluster.PeerQemuBuilds;
+import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.model.RunRight;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.pair.PairQmp;
-import dev.belay.qemu.pair.Takeover;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.Takeover;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replica.ReplicaLogRotator;
+import dev.belay.qemu.runtime.ReplicaLogRotator;
 import dev.belay.replica.Hypervisor;
 import dev.belay.replica.PairRole;
 import dev.belay.replica.PairOperations;

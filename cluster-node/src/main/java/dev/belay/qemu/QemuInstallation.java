@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
-import dev.belay.model.CpuLevel;
-import dev.belay.model.Firmware;
+import dev.belay.model.spec.CpuLevel;
+import dev.belay.model.spec.Firmware;
 import dev.belay.model.RunRight;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.ConfinementSettings;
@@ -10,7 +10,7 @@ import dev.belay.qemu.host.QemuBuild;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.qemu.network.PacketFilter;
-import dev.belay.qemu.pair.PairQmp;
+import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replica.GuestCpu;
 import dev.belay.replica.HypervisorException;
 import java.nio.file.Files;

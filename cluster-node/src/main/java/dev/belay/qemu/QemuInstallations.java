@@ -1,15 +1,15 @@
 package dev.belay.qemu;
 
-import dev.belay.cluster.PeerQemuBuilds;
-import dev.belay.cluster.QemuBuilds;
+import dev.belay.cluster.version.PeerQemuBuilds;
+import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.QemuVersions;
 import dev.belay.model.Epoch;
-import dev.belay.model.Firmware;
+import dev.belay.model.spec.Firmware;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
-import dev.belay.qemu.replica.Manifest;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.ReplicaCleaner;
 import dev.belay.qemu.replica.Replica;

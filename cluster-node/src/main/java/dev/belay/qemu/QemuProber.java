@@ -2,14 +2,14 @@ package dev.belay.qemu;
 
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.QemuVersions;
-import dev.belay.model.Firmware;
+import dev.belay.model.spec.Firmware;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.host.HostBoot;
 import dev.belay.qemu.host.QemuBuild;
-import dev.belay.qemu.pair.PairQmp;
+import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replica.GuestCpu;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.ReplicaCleaner;

@@ -2,14 +2,14 @@ package dev.belay.qemu;
 
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.CdromSpec;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
-import dev.belay.qemu.pair.DiskResize;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.mirror.DiskResize;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;

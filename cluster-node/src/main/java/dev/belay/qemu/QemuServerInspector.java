@@ -1,22 +1,22 @@
 package dev.belay.qemu;
 
-import dev.belay.cluster.QemuBuilds;
+import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
-import dev.belay.decision.vm.fit.StartReadiness;
-import dev.belay.model.AdoptedDomain;
+import dev.belay.decision.vm.placement.StartReadiness;
+import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskCopyInventory;
 import dev.belay.qemu.libvirt.DomainClaim;
 import dev.belay.qemu.libvirt.TrialStart;
 import dev.belay.qemu.network.Taps;
-import dev.belay.qemu.replica.ConsoleLogs;
+import dev.belay.qemu.runtime.ConsoleLogs;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;

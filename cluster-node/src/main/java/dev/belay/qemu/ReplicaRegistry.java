@@ -4,7 +4,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replica.ReplicaFiles;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.util.Collection;
 import java.util.Map;

@@ -1,8 +1,8 @@
 package dev.belay.qemu;
 
-import dev.belay.model.NicSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.network.Taps;
 import java.io.IOException;
 import java.nio.file.Files;

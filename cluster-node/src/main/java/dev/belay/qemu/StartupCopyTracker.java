@@ -5,7 +5,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.model.ByteCount;
 import dev.belay.model.Epoch;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.BulkQueue.Urgency;

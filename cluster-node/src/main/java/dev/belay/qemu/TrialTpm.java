@@ -1,15 +1,15 @@
 package dev.belay.qemu;
 
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.BootClock;
 import dev.belay.os.Directories;
 import dev.belay.os.Tool;
 import dev.belay.os.Await;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.libvirt.DomainDefinition;
-import dev.belay.qemu.replica.AccessGrant;
-import dev.belay.qemu.replica.AccessGrants;
-import dev.belay.qemu.replica.WatchdogStatus;
+import dev.belay.qemu.runtime.AccessGrant;
+import dev.belay.qemu.runtime.AccessGrants;
+import dev.belay.qemu.watchdog.WatchdogStatus;
 import dev.belay.qemu.replica.TpmEmulator;
 import dev.belay.replica.HypervisorException;
 import java.io.Closeable;

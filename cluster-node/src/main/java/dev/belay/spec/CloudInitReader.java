@@ -2,9 +2,9 @@ package dev.belay.spec;
 
 import dev.belay.input.NicAddresses;
 import dev.belay.input.FieldReader;
-import dev.belay.model.CloudInit;
-import dev.belay.model.CloudNetwork;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.CloudInit;
+import dev.belay.model.spec.CloudNetwork;
+import dev.belay.model.spec.VmSpec;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

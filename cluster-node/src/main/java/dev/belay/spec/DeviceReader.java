@@ -1,8 +1,8 @@
 package dev.belay.spec;
 
 import dev.belay.input.FieldReader;
-import dev.belay.model.DiskBus;
-import dev.belay.model.Slots;
+import dev.belay.model.spec.DiskBus;
+import dev.belay.model.spec.Slots;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

@@ -1,10 +1,10 @@
 package dev.belay.spec;
 
 import dev.belay.input.FieldReader;
-import dev.belay.model.CpuFlags;
-import dev.belay.model.CpuLevel;
-import dev.belay.model.GuestOs;
-import dev.belay.model.Hardware;
+import dev.belay.model.spec.CpuFlags;
+import dev.belay.model.spec.CpuLevel;
+import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.Hardware;
 import java.time.ZoneId;
 import java.util.List;
 import java.util.Locale;

@@ -1,10 +1,10 @@
 package dev.belay.spec;
 
 import dev.belay.input.FieldReader;
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
-import dev.belay.model.Firmware;
-import dev.belay.model.Hardware;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.Firmware;
+import dev.belay.model.spec.Hardware;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

@@ -6,7 +6,7 @@ import dev.belay.input.DocumentParser.Syntax;
 import dev.belay.input.FieldReader;
 import dev.belay.input.TextDecoder.UnreadableInputException;
 import dev.belay.model.FieldError;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

@@ -2,20 +2,20 @@ package dev.belay.installed;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.NicSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.model.WireName;
 import dev.belay.model.WireNames;
 import dev.belay.qemu.host.StoredJson;
-import dev.belay.qemu.pair.PairState;
-import dev.belay.qemu.replica.Manifest;
+import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.runtime.Manifest;
 import java.io.IOException;
 import java.net.URL;
 import java.net.URLClassLoader;

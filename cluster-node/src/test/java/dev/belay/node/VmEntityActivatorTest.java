@@ -8,7 +8,7 @@ import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.DesiredState;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.PeriodicTask;
 import java.time.Duration;
 import java.time.Instant;

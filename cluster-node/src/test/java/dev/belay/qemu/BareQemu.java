@@ -7,7 +7,7 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
-import dev.belay.qemu.pair.PairQmp;
+import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpListener;
 import dev.belay.qemu.qmp.QmpRecorder;

@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.qemu.pair.PairQmp;
+import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.qmp.QmpClient;
 
 /**

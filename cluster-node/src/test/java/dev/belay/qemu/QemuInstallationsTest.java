@@ -3,7 +3,7 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.cluster.PeerQemuBuilds;
+import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.decision.QemuVersions;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
@@ -11,7 +11,7 @@ import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,21 +1,21 @@
 package dev.belay.qemu;
 
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.KernelBoot;
-import dev.belay.model.NicSpec;
+import dev.belay.model.spec.KernelBoot;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.BootClock;
 import dev.belay.os.Tool;
 import dev.belay.os.Await;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.TestSettings;
-import dev.belay.qemu.replica.ReplicaFiles;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.ReplicaEvent;
 import java.io.BufferedReader;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.cluster.PeerQemuBuilds;
+import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.decision.QemuInfo;
 import java.io.IOException;
 import java.nio.file.Files;

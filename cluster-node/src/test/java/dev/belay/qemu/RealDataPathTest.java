@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.SparseFile;
 import dev.belay.os.Tool;
-import dev.belay.qemu.replica.ReplicaFiles;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.GuestChannel;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;

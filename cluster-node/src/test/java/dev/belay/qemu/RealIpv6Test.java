@@ -3,7 +3,7 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.model.Ipv6;
+import dev.belay.model.spec.Ipv6;
 import dev.belay.replica.ReplicaEvent;
 import java.io.BufferedReader;
 import java.io.IOException;

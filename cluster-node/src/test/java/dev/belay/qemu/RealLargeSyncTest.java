@@ -12,7 +12,7 @@ import dev.belay.model.VmName;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.PairSettingsBuilder;
-import dev.belay.qemu.replica.ReplicaFiles;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.StopMode;
 import java.io.IOException;
 import java.io.RandomAccessFile;

@@ -3,8 +3,8 @@ package dev.belay.qemu;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.VmName;
 import dev.belay.replica.LoadHistory;
 import java.time.Duration;

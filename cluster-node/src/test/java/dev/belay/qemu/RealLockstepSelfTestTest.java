@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.decision.CpuIdentity;
-import dev.belay.model.Firmware;
+import dev.belay.model.spec.Firmware;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.QemuBuild;

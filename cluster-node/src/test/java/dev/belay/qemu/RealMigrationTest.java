@@ -7,12 +7,12 @@ import static org.awaitility.Awaitility.await;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmInput.Timing;
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
-import dev.belay.model.ProtectionLevel;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.StopMode;

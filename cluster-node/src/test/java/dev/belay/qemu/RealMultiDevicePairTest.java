@@ -4,8 +4,8 @@ import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.model.NicSpec;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.NicSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Tool;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.StopMode;

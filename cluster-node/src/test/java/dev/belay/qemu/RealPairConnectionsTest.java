@@ -3,8 +3,8 @@ package dev.belay.qemu;
 import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.model.KernelBoot;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.KernelBoot;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.replica.ReplicaEvent;

@@ -8,7 +8,7 @@ import dev.belay.model.PairPurpose;
 import dev.belay.qemu.host.HostBoot;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.PairSettingsBuilder;
-import dev.belay.qemu.pair.PairCommand;
+import dev.belay.qemu.replication.PairCommand;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.ReplicaCleaner;
 import java.io.IOException;

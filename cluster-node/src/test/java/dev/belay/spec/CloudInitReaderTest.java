@@ -3,11 +3,11 @@ package dev.belay.spec;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
-import dev.belay.decision.vm.life.VmLevels;
+import dev.belay.decision.vm.lifecycle.VmLevels;
 import dev.belay.feature.vm.AddressConflicts;
 import dev.belay.http.Caller;
 import dev.belay.http.Json;
-import dev.belay.model.ProtectionLevel;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.VmName;
 import java.util.List;
 import java.util.Map;

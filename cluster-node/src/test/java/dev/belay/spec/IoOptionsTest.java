@@ -2,10 +2,10 @@ package dev.belay.spec;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.vm.life.VmLevels;
+import dev.belay.decision.vm.lifecycle.VmLevels;
 import dev.belay.http.Json;
-import dev.belay.model.ProtectionLevel;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.spec.VmSpec;
 import java.io.IOException;
 import java.util.Map;
 import org.junit.jupiter.api.Test;

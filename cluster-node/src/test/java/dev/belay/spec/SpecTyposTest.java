@@ -3,7 +3,7 @@ package dev.belay.spec;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.input.DocumentParser.Syntax;
-import dev.belay.model.KernelBoot;
+import dev.belay.model.spec.KernelBoot;
 import dev.belay.spec.SpecParser.InvalidFields;
 import dev.belay.spec.SpecParser.Malformed;
 import dev.belay.spec.SpecParser.Parsed;

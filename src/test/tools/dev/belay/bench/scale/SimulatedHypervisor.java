@@ -1,21 +1,21 @@
 package dev.belay.bench.scale;
 
 import dev.belay.backup.LocalBackupStore;
-import dev.belay.cluster.QemuBuilds;
+import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
-import dev.belay.model.CdromSpec;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;

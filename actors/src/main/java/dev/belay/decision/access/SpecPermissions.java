@@ -1,8 +1,8 @@
 package dev.belay.decision.access;
 
 import dev.belay.model.ClusterImage;
-import dev.belay.model.KernelBoot;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.KernelBoot;
+import dev.belay.model.spec.VmSpec;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;

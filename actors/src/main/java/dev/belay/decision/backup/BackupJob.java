@@ -6,7 +6,7 @@ import dev.belay.model.BackupContext;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.Optional;
 
 /**

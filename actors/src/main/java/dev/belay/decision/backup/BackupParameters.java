@@ -1,8 +1,8 @@
 package dev.belay.decision.backup;
 
 import dev.belay.model.WireName;
-import dev.belay.model.DiskKind;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.VmSpec;
 import java.util.Optional;
 import java.util.Set;
 

@@ -1,7 +1,7 @@
 package dev.belay.decision.backup;
 
-import dev.belay.model.DiskSpec;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;

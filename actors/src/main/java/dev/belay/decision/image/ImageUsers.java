@@ -3,7 +3,7 @@ package dev.belay.decision.image;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.Collection;
 import java.util.List;
 

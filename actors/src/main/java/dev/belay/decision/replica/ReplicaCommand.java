@@ -3,13 +3,13 @@ package dev.belay.decision.replica;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmInput;
-import dev.belay.model.CdromSpec;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.model.RunRight;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.List;
 
 /**

@@ -4,7 +4,7 @@ import dev.belay.model.WireName;
 import dev.belay.decision.Component;
 import dev.belay.decision.Evidence;
 import dev.belay.decision.QemuInfo;
-import dev.belay.decision.vm.fit.UnreachablePairs;
+import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;

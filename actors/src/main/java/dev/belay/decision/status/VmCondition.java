@@ -1,7 +1,7 @@
 package dev.belay.decision.status;
 
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.vm.fit.UnreachablePairs;
+import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.state.VmState.BackingOff;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.FailingOver;
@@ -15,7 +15,7 @@ import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.decision.vm.words.VmExplanation;
+import dev.belay.decision.vm.explanation.VmExplanation;
 
 /** A VM's overall status, shared by the web UI, the command line and the metrics. */
 public enum VmCondition {

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
-import dev.belay.model.NicSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;

@@ -8,7 +8,7 @@ import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.ConnectionOptions;
 import dev.belay.cli.common.WaitLimit;
-import dev.belay.cluster.BuildVersion;
+import dev.belay.cluster.version.BuildVersion;
 import dev.belay.installed.InstalledVersions;
 import dev.belay.installed.InstalledVersions.Version;
 import dev.belay.installed.InstalledVersions.Link;

@@ -2,7 +2,7 @@ package dev.belay.feature.access;
 
 import dev.belay.http.Handlers;
 import java.time.Duration;
-import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;

@@ -2,8 +2,8 @@ package dev.belay.feature.adoption;
 
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
-import dev.belay.foreign.disk.ImportStagingArea;
-import dev.belay.foreign.libvirt.AdoptedVms;
+import dev.belay.importer.disk.ImportStagingArea;
+import dev.belay.adoption.AdoptedVms;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
 import dev.belay.os.PeriodicTask;

@@ -1,8 +1,8 @@
 package dev.belay.feature.alert;
 
 import dev.belay.http.Handlers;
-import dev.belay.cluster.NodeReport;
-import dev.belay.cluster.NodeReports;
+import dev.belay.cluster.liveness.NodeReport;
+import dev.belay.cluster.liveness.NodeReports;
 import dev.belay.config.HostAddress;
 import dev.belay.config.NodeSettings;
 import dev.belay.feature.Feature;

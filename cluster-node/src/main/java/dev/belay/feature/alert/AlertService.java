@@ -2,7 +2,7 @@ package dev.belay.feature.alert;
 
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
-import dev.belay.cluster.NodeReport;
+import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.alert.Alert;
 import dev.belay.decision.alert.AlertSenderElection;

@@ -2,10 +2,10 @@ package dev.belay.feature.importing;
 
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
-import dev.belay.foreign.disk.ImportStagingArea;
+import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.PeriodicTask;
 import java.util.List;
 import java.util.Optional;

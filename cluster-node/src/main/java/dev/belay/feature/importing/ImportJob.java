@@ -1,10 +1,10 @@
 package dev.belay.feature.importing;
 
 import dev.belay.feature.vm.VmCreator;
-import dev.belay.foreign.ImportException;
-import dev.belay.foreign.disk.ImportPlan;
-import dev.belay.foreign.disk.ImportMonitor;
-import dev.belay.foreign.disk.ImportStagingArea;
+import dev.belay.importer.ImportException;
+import dev.belay.importer.disk.ImportPlan;
+import dev.belay.importer.disk.ImportMonitor;
+import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.input.FieldReader;

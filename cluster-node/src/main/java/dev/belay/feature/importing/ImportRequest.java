@@ -1,6 +1,6 @@
 package dev.belay.feature.importing;
 
-import dev.belay.foreign.ImportOptions;
+import dev.belay.importer.ImportOptions;
 import dev.belay.http.RequestBody;
 import dev.belay.input.EnumChoice;
 import dev.belay.input.FieldReader;

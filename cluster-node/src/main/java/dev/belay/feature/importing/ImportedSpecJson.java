@@ -5,7 +5,7 @@ import dev.belay.http.Json;
 import dev.belay.http.Problem;
 import dev.belay.http.RequestBody;
 import dev.belay.input.DocumentParser;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecParser;
 import java.util.Locale;
 

@@ -2,7 +2,7 @@ package dev.belay.feature.membership;
 
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.ClusterModel;
-import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.Singletons;
 import dev.belay.config.NodeSettings;
 import dev.belay.config.SavedMembers;

@@ -3,7 +3,7 @@ package dev.belay.feature.server;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.server.ServerState.Registered;
-import dev.belay.decision.vm.words.VmEvacuationStatus;
+import dev.belay.decision.vm.explanation.VmEvacuationStatus;
 import dev.belay.http.Caller;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;

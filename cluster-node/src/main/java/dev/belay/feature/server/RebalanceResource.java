@@ -4,7 +4,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.status.RebalancePlanner;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.decision.vm.words.VmExplanation;
+import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;

@@ -8,7 +8,7 @@ import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Resource;
 import dev.belay.model.ServerName;
-import dev.belay.persistence.raft.JournalException;
+import dev.belay.persistence.raft.voter.JournalException;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;

@@ -1,7 +1,7 @@
 package dev.belay.feature.status;
 
-import dev.belay.cluster.DurationHistogram;
-import dev.belay.cluster.DurationHistogram.Snapshot;
+import dev.belay.cluster.lease.DurationHistogram;
+import dev.belay.cluster.lease.DurationHistogram.Snapshot;
 import dev.belay.decision.Component.Health;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerState;

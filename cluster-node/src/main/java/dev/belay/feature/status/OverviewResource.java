@@ -2,7 +2,7 @@ package dev.belay.feature.status;
 
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.NodeInfo;
-import dev.belay.cluster.NodeReport;
+import dev.belay.cluster.liveness.NodeReport;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.VmCondition;
 import dev.belay.decision.status.Forecast;

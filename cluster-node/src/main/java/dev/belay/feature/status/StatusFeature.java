@@ -1,7 +1,7 @@
 package dev.belay.feature.status;
 
 import dev.belay.cluster.JournalFeed;
-import dev.belay.cluster.LeaseRenewer;
+import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;

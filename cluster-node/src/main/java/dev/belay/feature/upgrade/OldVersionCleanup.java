@@ -1,6 +1,6 @@
 package dev.belay.feature.upgrade;
 
-import dev.belay.cluster.QemuBuilds;
+import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.installed.InstalledVersions;
 import dev.belay.os.PeriodicTask;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.belay.feature.upgrade;
 
-import dev.belay.cluster.QemuBuilds;
+import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;

@@ -1,6 +1,6 @@
 package dev.belay.feature.upgrade;
 
-import dev.belay.cluster.BuildVersion;
+import dev.belay.cluster.version.BuildVersion;
 import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.time.Instant;

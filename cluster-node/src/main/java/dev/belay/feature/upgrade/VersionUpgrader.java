@@ -1,11 +1,11 @@
 package dev.belay.feature.upgrade;
 
 import dev.belay.http.Handlers;
-import dev.belay.cluster.BuildVersion;
-import dev.belay.cluster.ClusterVersion;
-import dev.belay.cluster.NodeVersions;
-import dev.belay.cluster.VersionAnnouncement;
-import dev.belay.cluster.VersionUpgradeTimer;
+import dev.belay.cluster.version.BuildVersion;
+import dev.belay.cluster.version.ClusterVersion;
+import dev.belay.cluster.version.NodeVersions;
+import dev.belay.cluster.liveness.VersionAnnouncement;
+import dev.belay.cluster.version.VersionUpgradeTimer;
 import dev.belay.entity.Reply;
 import dev.belay.os.Failures;
 import dev.belay.persistence.raft.RaftJournal;

@@ -1,7 +1,7 @@
 package dev.belay.feature.upgrade;
 
 import dev.belay.model.WireName;
-import dev.belay.cluster.BuildVersion;
+import dev.belay.cluster.version.BuildVersion;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;

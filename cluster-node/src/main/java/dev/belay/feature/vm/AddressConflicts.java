@@ -1,8 +1,8 @@
 package dev.belay.feature.vm;
 
 import dev.belay.http.Caller;
-import dev.belay.model.NicSpec;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.NicSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.stream.Stream;
 

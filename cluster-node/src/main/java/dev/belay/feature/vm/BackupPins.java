@@ -9,7 +9,7 @@ import dev.belay.http.ApiContext;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.ProblemException;
 import dev.belay.job.ProgressLine;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.PeriodicTask;
 import java.util.List;
 import java.util.Optional;

@@ -6,7 +6,7 @@ import dev.belay.decision.backup.BackupSources;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.model.DiskKind;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.replica.DiskFile;

@@ -2,11 +2,11 @@ package dev.belay.feature.vm;
 
 import dev.belay.http.Problem.Code;
 import dev.belay.http.RequestBody;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.FieldError;
 import dev.belay.model.ImageNames;
 import dev.belay.model.ServerName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.EligibilityReport;
 import java.util.ArrayList;
 import java.util.List;

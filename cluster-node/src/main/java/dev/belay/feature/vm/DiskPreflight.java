@@ -1,7 +1,7 @@
 package dev.belay.feature.vm;
 
 import dev.belay.http.Handlers;
-import dev.belay.decision.vm.fit.ServerEligibility;
+import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ReplyAwaiter;
@@ -9,7 +9,7 @@ import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.server.ServerQueryHandler;
 import java.util.List;

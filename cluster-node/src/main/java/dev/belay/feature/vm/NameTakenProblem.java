@@ -4,7 +4,7 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.feature.vm.SpecDifferences.Difference;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.Map;
 import java.util.stream.Collectors;
 

@@ -10,7 +10,7 @@ import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
 import dev.belay.model.FieldError;
 import dev.belay.model.ServerName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.EligibilityReport;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

@@ -8,7 +8,7 @@ import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.DiskFile;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,7 +2,7 @@ package dev.belay.feature.vm;
 
 import dev.belay.http.Problem.Code;
 import dev.belay.http.RequestBody;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecFields;
 import dev.belay.spec.SpecParser;
 import java.util.ArrayList;

@@ -4,7 +4,7 @@ import dev.belay.model.WireName;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.http.Json;
 import dev.belay.input.FieldReader;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.SpecFields;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;

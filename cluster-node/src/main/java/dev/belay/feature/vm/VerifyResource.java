@@ -2,7 +2,7 @@ package dev.belay.feature.vm;
 
 import dev.belay.http.Handlers;
 import dev.belay.decision.DiskJob;
-import dev.belay.decision.vm.fit.DiskJobConflicts;
+import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;

@@ -1,8 +1,8 @@
 package dev.belay.feature.vm;
 
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.fit.DeviceIdentity;
-import dev.belay.decision.vm.life.DiskGrowth;
+import dev.belay.decision.vm.placement.DeviceIdentity;
+import dev.belay.decision.vm.lifecycle.DiskGrowth;
 import dev.belay.decision.vm.state.RunRights;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -10,13 +10,13 @@ import dev.belay.http.Responses;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestBody;
-import dev.belay.model.CdromSpec;
+import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.FieldError;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.EligibilityReport;
 import java.util.ArrayList;
 import java.util.List;

@@ -3,7 +3,7 @@ package dev.belay.feature.vm;
 import dev.belay.http.Handlers;
 import dev.belay.os.Await;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.fit.DiskJobConflicts;
+import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;

@@ -1,11 +1,11 @@
 package dev.belay.qemu.backup;
 
-import dev.belay.model.DiskKind;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.replica.AccessGrant;
+import dev.belay.qemu.runtime.AccessGrant;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replica.ReplicaFiles;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;

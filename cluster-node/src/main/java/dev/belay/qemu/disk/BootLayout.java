@@ -1,6 +1,6 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.model.Firmware;
+import dev.belay.model.spec.Firmware;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.image.QemuImgCommand;
 import java.io.IOException;

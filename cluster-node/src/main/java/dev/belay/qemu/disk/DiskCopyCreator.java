@@ -2,7 +2,7 @@ package dev.belay.qemu.disk;
 
 import dev.belay.backup.BackgroundVerification;
 import dev.belay.backup.BackupVerification;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
 import dev.belay.os.DurableFile;

@@ -1,12 +1,12 @@
 package dev.belay.qemu.disk;
 
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.AdoptedDomain;
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.AdoptedDomain;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.disk.DiskCopyMarkers.Marker;
 import dev.belay.qemu.host.QemuSettings;

@@ -1,10 +1,10 @@
 package dev.belay.qemu.disk;
 
 import dev.belay.backup.BackupDirectory;
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.SparseFile;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;

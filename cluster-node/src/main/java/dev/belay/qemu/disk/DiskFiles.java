@@ -2,12 +2,12 @@ package dev.belay.qemu.disk;
 
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.decision.DiskHistory;
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.SparseFile;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.image.ImageTruncationCheck;

@@ -1,7 +1,7 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;

@@ -1,9 +1,9 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.model.CdromSpec;
+import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.ClusterImage;
-import dev.belay.model.DiskSpec;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.UefiFiles;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.VmName;
 import dev.belay.qemu.host.QemuSettings;
 import java.io.IOException;

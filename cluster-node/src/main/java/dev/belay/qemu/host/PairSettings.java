@@ -1,7 +1,7 @@
 package dev.belay.qemu.host;
 
 import dev.belay.decision.replica.CheckpointDelayPolicy;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import io.soabase.recordbuilder.core.RecordBuilder;
 import java.nio.file.Path;
 import java.time.Duration;

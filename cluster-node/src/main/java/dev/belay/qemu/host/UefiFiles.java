@@ -1,6 +1,6 @@
 package dev.belay.qemu.host;
 
-import dev.belay.model.Firmware;
+import dev.belay.model.spec.Firmware;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;

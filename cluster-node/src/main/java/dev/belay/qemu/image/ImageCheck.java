@@ -2,7 +2,7 @@ package dev.belay.qemu.image;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.ImageNames;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;

@@ -1,7 +1,7 @@
 package dev.belay.qemu.libvirt;
 
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
 import dev.belay.replica.HypervisorException;

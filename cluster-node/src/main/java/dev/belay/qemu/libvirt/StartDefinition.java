@@ -1,7 +1,7 @@
 package dev.belay.qemu.libvirt;
 
-import dev.belay.model.DiskKind;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.VmSpec;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;

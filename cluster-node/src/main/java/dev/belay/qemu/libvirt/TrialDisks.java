@@ -1,6 +1,6 @@
 package dev.belay.qemu.libvirt;
 
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetAddress;

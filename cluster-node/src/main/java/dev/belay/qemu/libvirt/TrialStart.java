@@ -1,7 +1,7 @@
 package dev.belay.qemu.libvirt;
 
-import dev.belay.model.AdoptedDomain;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.AdoptedDomain;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Sha256;
 import dev.belay.os.TimeMark;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.libvirt;
 
-import dev.belay.model.AdoptedDomain;
+import dev.belay.model.spec.AdoptedDomain;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.XenHost;

@@ -1,6 +1,6 @@
 package dev.belay.qemu.network;
 
-import dev.belay.model.NicSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.belay.qemu.network;
 
-import dev.belay.model.Ipv6;
-import dev.belay.model.NicSpec;
+import dev.belay.model.spec.Ipv6;
+import dev.belay.model.spec.NicSpec;
 import java.util.List;
 
 /**

@@ -2,7 +2,7 @@ package dev.belay.qemu.network;
 
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Sha256;
 import dev.belay.qemu.host.QemuSettings;
 import java.nio.file.Path;

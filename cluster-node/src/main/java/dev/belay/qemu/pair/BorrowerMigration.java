@@ -1,5 +1,11 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.migration.MigrationCanceler;
+import dev.belay.qemu.migration.MigrationSource;
+import dev.belay.qemu.migration.ResumeGuard;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.replication.SyncContext;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.PairAddress;
 import dev.belay.qemu.host.QemuSettings;

@@ -1,5 +1,9 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.mirror.ChecksumExchangeFile;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.SyncTicket;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.BulkQueue;

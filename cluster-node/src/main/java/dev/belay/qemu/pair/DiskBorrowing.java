@@ -1,10 +1,14 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.replication.QuorumChildReplacer;
 import dev.belay.model.Epoch;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.qmp.QmpException;
-import dev.belay.qemu.replica.Manifest;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import java.io.IOException;

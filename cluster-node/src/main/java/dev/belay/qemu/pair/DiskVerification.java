@@ -1,5 +1,12 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.mirror.DiskComparison;
+import dev.belay.qemu.mirror.PeerChecksumClient;
+import dev.belay.qemu.replication.CopyTimeEstimator;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.SyncContext;
+import dev.belay.qemu.replication.SyncProgressTracker;
+import dev.belay.qemu.replication.SyncTicket;
 import dev.belay.decision.SyncStage;
 import dev.belay.job.ProgressStream;
 import dev.belay.qemu.disk.BulkQueue;
@@ -8,7 +15,7 @@ import dev.belay.qemu.disk.DiskChecksums;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replica.Manifest;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.replica.HypervisorException;
 import java.io.Closeable;

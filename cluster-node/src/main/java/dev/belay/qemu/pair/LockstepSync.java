@@ -1,5 +1,14 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.lockstep.ColoNicFilters;
+import dev.belay.qemu.lockstep.DirtyTrackingWorkaround;
+import dev.belay.qemu.lockstep.HeldIpv6;
+import dev.belay.qemu.migration.MemoryCopy;
+import dev.belay.qemu.mirror.DiskSyncJobs;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.SyncContext;
+import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Epoch;
@@ -8,9 +17,9 @@ import dev.belay.os.Await;
 import dev.belay.qemu.disk.QemuImg;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.pair.PairQmp.Command;
+import dev.belay.qemu.replication.PairQmp.Command;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replica.Manifest;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,12 +1,17 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.mirror.DiskSyncJobs;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.SyncContext;
+import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.replica.Manifest;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.replica.HypervisorException;
 import java.util.List;

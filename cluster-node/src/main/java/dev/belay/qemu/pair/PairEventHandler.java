@@ -1,5 +1,8 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.lockstep.RewriterFlusher;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.Await;

@@ -1,5 +1,12 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.lockstep.CheckpointTracker;
+import dev.belay.qemu.lockstep.CheckpointTuner;
+import dev.belay.qemu.lockstep.HeldIpv6;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.replication.Takeover;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
 import dev.belay.os.BootClock;

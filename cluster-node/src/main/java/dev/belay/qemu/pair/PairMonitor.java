@@ -1,11 +1,17 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.lockstep.CheckpointTuner;
+import dev.belay.qemu.lockstep.HugePages;
+import dev.belay.qemu.mirror.MirrorMonitor;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replica.Manifest;
+import dev.belay.qemu.runtime.Manifest;
 import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;
 import java.time.Duration;

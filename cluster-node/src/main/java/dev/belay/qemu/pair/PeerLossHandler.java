@@ -1,5 +1,6 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.replication.PairState;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.network.PacketFilter;

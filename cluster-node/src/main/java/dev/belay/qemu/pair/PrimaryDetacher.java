@@ -1,5 +1,11 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.migration.MigrationCanceler;
+import dev.belay.qemu.migration.ResumeGuard;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.replication.QuorumChildReplacer;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
 import dev.belay.os.TimeMark;
@@ -8,7 +14,7 @@ import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replica.ReplicaFiles;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.replica.TpmSaver;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;

@@ -1,5 +1,8 @@
 package dev.belay.qemu.pair;
 
+import dev.belay.qemu.replication.FlushCounter;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.NbdClient;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.model.BootOrder;
-import dev.belay.model.Slots;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.BootOrder;
+import dev.belay.model.spec.Slots;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import java.time.Duration;

@@ -1,7 +1,7 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.model.CloudNetwork;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.CloudNetwork;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.qmp.QmpClient;
 import java.io.IOException;
 import java.nio.ByteBuffer;

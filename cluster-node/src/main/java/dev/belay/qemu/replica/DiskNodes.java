@@ -1,8 +1,8 @@
 package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.qmp.QmpClient;
 import java.nio.file.Path;

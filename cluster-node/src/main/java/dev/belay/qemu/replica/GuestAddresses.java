@@ -1,9 +1,10 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.guest.GuestAgent;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import dev.belay.model.NicSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.replica.GuestChannel;
 import dev.belay.replica.HypervisorException;
 import java.io.ByteArrayInputStream;

@@ -1,5 +1,10 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.guest.BufferedConsoleChannel;
+import dev.belay.qemu.guest.GuestPauseTracker;
+import dev.belay.qemu.guest.GuestScreenshot;
+import dev.belay.qemu.guest.GuestSocket;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.GuestChannel;
 import dev.belay.replica.HypervisorException;

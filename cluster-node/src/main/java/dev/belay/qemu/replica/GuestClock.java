@@ -1,6 +1,7 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.model.GuestOs;
+import dev.belay.qemu.guest.GuestAgent;
+import dev.belay.model.spec.GuestOs;
 import dev.belay.os.Await;
 import java.io.IOException;
 import java.time.Duration;

@@ -1,5 +1,9 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.guest.DiskErrorRetrier;
+import dev.belay.qemu.guest.DiskFullHandler;
+import dev.belay.qemu.guest.GuestCrashDetector;
+import dev.belay.qemu.runtime.Manifest;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.replica.ReplicaEvent;
 import java.nio.file.Path;

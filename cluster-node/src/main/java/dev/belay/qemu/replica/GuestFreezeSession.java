@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.guest.GuestAgent;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
 import dev.belay.replica.GuestChannel;

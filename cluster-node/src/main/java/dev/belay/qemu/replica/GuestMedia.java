@@ -1,7 +1,9 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.runtime.AccessGrant;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.model.CdromSpec;
+import dev.belay.model.spec.CdromSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;

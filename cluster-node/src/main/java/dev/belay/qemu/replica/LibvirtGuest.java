@@ -1,7 +1,9 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.runtime.ProcessId;
+import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.libvirt.LockedDomain;
 import dev.belay.qemu.libvirt.DomainCheck;

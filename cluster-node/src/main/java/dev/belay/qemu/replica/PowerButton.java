@@ -1,5 +1,7 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.guest.GuestAgent;
+import dev.belay.qemu.guest.GuestStopMonitor;
 import dev.belay.os.TimeMark;
 import java.io.IOException;
 import java.time.Duration;

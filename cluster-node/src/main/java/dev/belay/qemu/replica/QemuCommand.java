@@ -1,22 +1,23 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.runtime.ReplicaFiles;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.Mappers;
-import dev.belay.model.NicModel;
-import dev.belay.model.CpuFlags;
-import dev.belay.model.DiskBus;
-import dev.belay.model.DiskKind;
+import dev.belay.model.spec.NicModel;
+import dev.belay.model.spec.CpuFlags;
+import dev.belay.model.spec.DiskBus;
+import dev.belay.model.spec.DiskKind;
 import dev.belay.model.Epoch;
-import dev.belay.model.Firmware;
-import dev.belay.model.GuestOs;
-import dev.belay.model.ProtectionLevel;
+import dev.belay.model.spec.Firmware;
+import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.RunRight;
-import dev.belay.model.Slots;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.Slots;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.replica.ReplicaFiles.Role;
+import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -323,7 +324,7 @@ public final class QemuCommand {
     /**
      * Returns the block node for an ISO in the given drive. Each path gets a distinct node name.
      */
-    static ObjectNode isoNode(int index, String path) {
+    public static ObjectNode isoNode(int index, String path) {
         var pathHash = UUID.nameUUIDFromBytes(path.getBytes(StandardCharsets.UTF_8)).toString();
         // QEMU limits node names to 31 characters.
         return readOnlyNode("cd" + index + "." + pathHash.substring(0, 23), path);

@@ -1,13 +1,21 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.guest.GuestCrashDetector;
+import dev.belay.qemu.guest.GuestPauseTracker;
+import dev.belay.qemu.guest.GuestStopMonitor;
+import dev.belay.qemu.guest.GuestSuspendHandler;
+import dev.belay.qemu.runtime.Manifest;
+import dev.belay.qemu.runtime.ProcessId;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import dev.belay.qemu.runtime.StuckQemu;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.RunRight;
 import dev.belay.os.Await;
 import dev.belay.qemu.network.GuestNics;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
-import dev.belay.qemu.replica.Manifest.Phase;
-import dev.belay.qemu.replica.ReplicaFiles.Role;
+import dev.belay.qemu.runtime.Manifest.Phase;
+import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.PairRole;
 import dev.belay.replica.ReplicaEvent;
 import dev.belay.replica.ReplicaStatus;

@@ -1,13 +1,15 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.model.DiskSpec;
+import dev.belay.qemu.runtime.AccessGrant;
+import dev.belay.qemu.runtime.AccessGrants;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.PairAddress;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.ImageDependencies;
 import dev.belay.qemu.disk.DiskCopyPaths;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.replica.ReplicaFiles.Role;
+import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

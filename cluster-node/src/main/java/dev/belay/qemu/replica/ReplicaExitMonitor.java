@@ -1,5 +1,6 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.watchdog.WatchdogStatus;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Await;

@@ -6,7 +6,7 @@ import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.qmp.QmpListener;
 import dev.belay.qemu.qmp.QmpRecorder;
-import dev.belay.qemu.replica.ReplicaFiles.Role;
+import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.HypervisorException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -130,7 +130,7 @@ public final class ReplicaQmp {
 
     /**
      * Retries until the replica's main process responds or exits. Waiting is safe, because its
-     * {@link Watchdog} does not depend on QMP.
+     * {@code Watchdog} does not depend on QMP.
      */
     void reconnect() {
         while (!detached && !exitMonitor.isExitDetected() && replica.isMainProcessAlive()) {

@@ -1,8 +1,9 @@
 package dev.belay.qemu.replica;
 
+import dev.belay.qemu.watchdog.Watchdog;
 import dev.belay.os.BootClock;
 import dev.belay.qemu.disk.DiskFiles;
-import dev.belay.qemu.replica.ReplicaFiles.Role;
+import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;

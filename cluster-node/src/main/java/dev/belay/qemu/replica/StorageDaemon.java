@@ -2,9 +2,9 @@ package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.RunRight;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.DiskFiles;

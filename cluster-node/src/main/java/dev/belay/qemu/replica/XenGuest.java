@@ -1,7 +1,9 @@
 package dev.belay.qemu.replica;
 
-import dev.belay.model.AdoptedDomain;
-import dev.belay.model.VmSpec;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import dev.belay.qemu.watchdog.Watchdog;
+import dev.belay.model.spec.AdoptedDomain;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
 import dev.belay.os.Await;

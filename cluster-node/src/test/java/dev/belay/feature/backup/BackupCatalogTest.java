@@ -7,7 +7,7 @@ import dev.belay.cluster.BackupOwner;
 import dev.belay.http.FakeCluster;
 import dev.belay.model.ListedBackup;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.server.ServerQueryHandler;
 import java.util.List;
 import java.util.Map;

@@ -16,7 +16,7 @@ import dev.belay.feature.status.ClusterObserver;
 import dev.belay.http.FakeCluster;
 import dev.belay.job.ProgressChannel;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.server.GuestStreams;
 import java.time.Clock;
 import java.time.Duration;

@@ -3,13 +3,13 @@ package dev.belay.feature.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cluster.BackupOwners;
-import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.VmInput;
 import dev.belay.http.Caller;
 import dev.belay.http.FakeCluster;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import org.apache.pekko.stream.javadsl.Source;
 import org.junit.jupiter.api.Test;
 

@@ -3,8 +3,8 @@ package dev.belay.feature.importing;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.foreign.Exports;
-import dev.belay.foreign.disk.ImportStagingArea;
+import dev.belay.importer.Exports;
+import dev.belay.importer.disk.ImportStagingArea;
 import dev.belay.http.TestNode;
 import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;

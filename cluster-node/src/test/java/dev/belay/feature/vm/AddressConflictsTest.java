@@ -3,9 +3,9 @@ package dev.belay.feature.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.http.Caller;
-import dev.belay.model.NicSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;

@@ -14,7 +14,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.ConsoleLog;
 import java.time.Instant;
 import java.util.Map;

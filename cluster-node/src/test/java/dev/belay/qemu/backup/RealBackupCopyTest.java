@@ -11,7 +11,7 @@ import dev.belay.decision.backup.BackupParameters;
 import dev.belay.job.ProgressStream;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;
 import dev.belay.qemu.disk.BulkQueue;

@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.OrphanedDisks;
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.Epoch;
-import dev.belay.model.ProtectionLevel;
+import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;
 import dev.belay.qemu.host.QemuSettings;

@@ -2,8 +2,8 @@ package dev.belay.qemu.image;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.model.DiskKind;
-import dev.belay.model.DiskSpec;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
 import dev.belay.os.Tool;
 import dev.belay.qemu.QemuLab;
 import dev.belay.qemu.host.QemuSettings;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.http.Json;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.TestProgram;
 import dev.belay.qemu.host.TestSettings;

@@ -3,7 +3,7 @@ package dev.belay.qemu.network;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.model.NicSpec;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.os.Tool;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;

@@ -3,11 +3,11 @@ package dev.belay.qemu.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.belay.model.CloudInit;
-import dev.belay.model.CloudNetwork;
-import dev.belay.model.NicSpec;
+import dev.belay.model.spec.CloudInit;
+import dev.belay.model.spec.CloudNetwork;
+import dev.belay.model.spec.NicSpec;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;

@@ -12,7 +12,7 @@ import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.qemu.qmp.ScriptedQmpServer;
-import dev.belay.qemu.replica.ReplicaFiles.Role;
+import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.PairRole;
 import dev.belay.replica.ReplicaEvent;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package dev.belay.qemu.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.belay.model.NicSpec;
+import dev.belay.model.spec.NicSpec;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;

@@ -9,7 +9,7 @@ import dev.belay.decision.VmInput.Cause;
 import dev.belay.qemu.BareQemu;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.ScriptedQmpServer;
-import dev.belay.qemu.replica.ReplicaFiles.Role;
+import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;
 import java.nio.ByteBuffer;

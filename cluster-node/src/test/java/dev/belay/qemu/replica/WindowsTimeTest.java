@@ -2,10 +2,10 @@ package dev.belay.qemu.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.model.GuestOs;
-import dev.belay.model.Hardware;
+import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.Hardware;
 import dev.belay.model.VmName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.time.Instant;
 import java.util.Optional;
 import org.junit.jupiter.params.ParameterizedTest;

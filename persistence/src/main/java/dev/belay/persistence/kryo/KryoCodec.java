@@ -4,7 +4,7 @@ import com.esotericsoftware.kryo.Kryo;
 import com.esotericsoftware.kryo.io.Input;
 import com.esotericsoftware.kryo.io.Output;
 import com.esotericsoftware.kryo.util.Pool;
-import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.version.ClusterVersion;
 import java.io.NotSerializableException;
 import java.util.Collection;
 import java.util.List;

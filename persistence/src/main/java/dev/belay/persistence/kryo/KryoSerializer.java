@@ -1,6 +1,6 @@
 package dev.belay.persistence.kryo;
 
-import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.version.ClusterVersion;
 import java.io.NotSerializableException;
 import java.util.ArrayList;
 import java.util.List;

@@ -11,7 +11,7 @@ import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.RunRight;
 import dev.belay.model.ServerName;
-import dev.belay.model.VmSpec;
+import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;

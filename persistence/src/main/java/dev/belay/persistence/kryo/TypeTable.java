@@ -1,6 +1,6 @@
 package dev.belay.persistence.kryo;
 
-import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.version.ClusterVersion;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,5 +1,10 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.codec.StoredEvent;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.voter.JournalException;
 import dev.belay.model.GuardedEvent;
 import dev.belay.model.JournalGuard;
 import java.util.ArrayList;

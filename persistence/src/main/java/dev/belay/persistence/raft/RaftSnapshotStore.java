@@ -1,5 +1,8 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.SnapshotRange;
+import dev.belay.persistence.raft.store.JournalReply;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.persistence.SelectedSnapshot;

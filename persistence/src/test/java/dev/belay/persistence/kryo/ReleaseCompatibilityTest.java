@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigValueFactory;
-import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.state.VmState;

@@ -1,5 +1,9 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.codec.StoredEvent;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.voter.JournalException;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;

@@ -1,11 +1,15 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.StoredEvent;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.voter.JournalException;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.cluster.ClusterFormation;
-import dev.belay.cluster.LeaseAuthority.Verdict;
+import dev.belay.cluster.lease.LeaseAuthority.Verdict;
 import dev.belay.model.Incarnation;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.ServerName;

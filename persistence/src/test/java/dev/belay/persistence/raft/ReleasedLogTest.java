@@ -1,5 +1,11 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.persistence.raft.codec.HistoryEntry;
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.store.JournalLogic;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.store.JournalStore;
+import dev.belay.persistence.raft.store.ReplyCodec;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.typesafe.config.ConfigFactory;

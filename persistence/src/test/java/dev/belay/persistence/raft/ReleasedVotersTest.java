@@ -1,8 +1,17 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.CommandCodec;
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.codec.QueryCodec;
+import dev.belay.persistence.raft.store.JournalLogic;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.store.JournalStore;
+import dev.belay.persistence.raft.store.ReplyCodec;
+import dev.belay.persistence.raft.store.SnapshotFile;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.cluster.ClusterVersion;
+import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.persistence.kryo.testing.RandomValueGenerator;
 import dev.belay.persistence.kryo.testing.ReleaseClassLoader;
 import java.io.IOException;

@@ -1,5 +1,7 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.voter.VoterAges;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;

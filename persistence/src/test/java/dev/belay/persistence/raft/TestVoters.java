@@ -1,5 +1,9 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.codec.StoredEvent;
+import dev.belay.persistence.raft.voter.JournalSettings;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
@@ -22,7 +26,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 
 /** Runs the voters a, b, c … of one journal in this JVM, on free loopback ports. */
-final class TestVoters implements AutoCloseable {
+public final class TestVoters implements AutoCloseable {
     static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
 
@@ -62,7 +66,7 @@ final class TestVoters implements AutoCloseable {
         return testVoters;
     }
 
-    static TestVoters createUnstarted(Path directory, int count, UnaryOperator<JournalSettings> customizer) {
+    public static TestVoters createUnstarted(Path directory, int count, UnaryOperator<JournalSettings> customizer) {
         return new TestVoters(directory, loopbackAddresses(count), customizer);
     }
 
@@ -95,7 +99,7 @@ final class TestVoters implements AutoCloseable {
         }
     }
 
-    JournalSettings settings(String name) {
+    public JournalSettings settings(String name) {
         // On a busy build machine, an election may take longer than the default request timeout.
         return customizer.apply(
                 JournalSettings.of(name, voters, directory(name))
@@ -206,7 +210,7 @@ final class TestVoters implements AutoCloseable {
         return event(id, sequenceNr, text.getBytes(java.nio.charset.StandardCharsets.UTF_8));
     }
 
-    static Command.Append event(String id, long sequenceNr, byte[] bytes) {
+    public static Command.Append event(String id, long sequenceNr, byte[] bytes) {
         return new Command.Append(
                 id, "writer", true, List.of(new StoredEvent(sequenceNr, bytes)), List.of());
     }

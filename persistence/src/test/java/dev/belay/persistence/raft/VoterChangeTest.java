@@ -1,12 +1,13 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.persistence.raft.store.JournalReply;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.persistence.raft.JournalSettings.BootstrapMode;
+import dev.belay.persistence.raft.voter.JournalSettings.BootstrapMode;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,5 +1,6 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.persistence.raft.store.JournalReply;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static org.assertj.core.api.Assertions.assertThat;

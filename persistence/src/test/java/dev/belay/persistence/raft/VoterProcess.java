@@ -1,5 +1,6 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.persistence.raft.voter.JournalSettings;
 import dev.belay.model.Incarnation;
 import dev.belay.model.ServerName;
 import java.io.BufferedReader;

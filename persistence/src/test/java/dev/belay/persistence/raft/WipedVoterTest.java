@@ -1,5 +1,10 @@
 package dev.belay.persistence.raft;
 
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.voter.JournalException;
+import dev.belay.persistence.raft.voter.JournalStateMachine;
+import dev.belay.persistence.raft.voter.RatisConfig;
+import dev.belay.persistence.raft.voter.VoterPeer;
 import static dev.belay.persistence.raft.TestVoters.event;
 import static dev.belay.persistence.raft.TestVoters.get;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;
@@ -7,7 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.persistence.raft.VoterTable.Participation;
+import dev.belay.persistence.raft.store.VoterTable.Participation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,7 +53,7 @@ class WipedVoterTest {
     }
 
     /**
-     * Only "a" and "b" store the event. Without {@link EmptyVoterCheck}, "b" could vote for "c"
+     * Only "a" and "b" store the event. Without {@code EmptyVoterCheck}, "b" could vote for "c"
      * after being wiped, and the event would be lost.
      */
     @Test

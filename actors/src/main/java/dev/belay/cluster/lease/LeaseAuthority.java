@@ -1,0 +1,35 @@
+package dev.belay.cluster.lease;
+
+import dev.belay.model.Incarnation;
+import dev.belay.model.ServerName;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Grants leases. A lease is a server's short-lived permission to run VMs, and applies to one
+ * incarnation (generation number) of that server. Each verdict comes from the quorum, through a
+ * linearizable read that begins after the request arrives (safety.md 8).
+ */
+public interface LeaseAuthority {
+    enum Verdict {
+        /**
+         * The incarnation is the server's latest and is not fenced. The lease runs from the time
+         * the request was sent.
+         */
+        GRANTED,
+        /** The incarnation is fenced or superseded, so the server must stop all its VMs. */
+        FENCED,
+        /**
+         * The server is suspected of having failed, and the cluster is waiting for the last lease
+         * to expire. The renewal is denied for now, but a later request may succeed.
+         */
+        DOUBTED,
+        /** The journal has no record that this incarnation was admitted to the cluster. */
+        UNKNOWN
+    }
+
+    /**
+     * Requests a lease renewal. The stage fails, and no lease is granted, if no quorum responds in
+     * time.
+     */
+    CompletionStage<Verdict> renew(ServerName server, Incarnation incarnation);
+}

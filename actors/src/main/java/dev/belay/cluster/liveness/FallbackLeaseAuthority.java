@@ -1,0 +1,150 @@
+package dev.belay.cluster.liveness;
+
+import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.lease.LeaseAuthority;
+import static dev.belay.cluster.liveness.LivenessPort.ASCII;
+import static dev.belay.cluster.liveness.LivenessPort.PROTOCOL;
+
+import dev.belay.model.Incarnation;
+import dev.belay.model.ServerName;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Renews a server's lease (its permission to run VMs) through the local journal. While the local
+ * journal is unresponsive, it also sends each request to the {@link LivenessPort} of the other
+ * voting nodes. The first verdict wins. Every verdict comes from the quorum, through a read that
+ * begins after the request (safety.md 8).
+ *
+ * <p>The fallback is needed in two cases. After a node restart, the lease would expire before the
+ * local journal is up. The local journal also stops responding when only the link to the Raft
+ * leader is broken.
+ */
+public final class FallbackLeaseAuthority implements LeaseAuthority {
+    private static final int CONNECT_TIMEOUT_MILLIS = 500;
+    private static final int REPLY_TIMEOUT_MILLIS = 2500;
+
+    /**
+     * How long the local journal may be unresponsive before other voters are used too. The delay is
+     * longer than a Raft election but short enough to renew the lease in time.
+     */
+    private static final Duration FALLBACK_DELAY = Duration.ofSeconds(1);
+
+    private final NodeDirectory directory;
+    private final int livenessPort;
+    private final AtomicLong requestIds = new AtomicLong();
+    private volatile @Nullable LeaseAuthority localAuthority;
+
+    /**
+     * The {@link System#nanoTime} at which the fallback begins unless the local journal responds
+     * first.
+     */
+    private volatile long fallbackAtNanos = System.nanoTime();
+
+    public FallbackLeaseAuthority(NodeDirectory directory, int livenessPort) {
+        this.directory = directory;
+        this.livenessPort = livenessPort;
+    }
+
+    /**
+     * Sets the authority that is backed by the local journal. That journal need not have a quorum
+     * yet.
+     */
+    public void setLocalAuthority(LeaseAuthority authority) {
+        localAuthority = authority;
+    }
+
+    @Override
+    public CompletionStage<Verdict> renew(ServerName server, Incarnation incarnation) {
+        var requests = new ArrayList<CompletionStage<Verdict>>();
+        var authority = localAuthority;
+        if (authority != null) {
+            requests.add(authority.renew(server, incarnation).thenApply(this::onLocalVerdict));
+        }
+        if (System.nanoTime() - fallbackAtNanos >= 0) {
+            for (var voter : otherVoters()) {
+                requests.add(requestAsync(voter, server, incarnation));
+            }
+        }
+        return firstSuccessful(requests);
+    }
+
+    private List<NodeDirectory.Node> otherVoters() {
+        return directory.nodes().stream()
+                .filter(node -> node.voter() && !node.name().equals(directory.self()))
+                .toList();
+    }
+
+    private Verdict onLocalVerdict(Verdict verdict) {
+        fallbackAtNanos = System.nanoTime() + FALLBACK_DELAY.toNanos();
+        return verdict;
+    }
+
+    private CompletionStage<Verdict> requestAsync(
+            NodeDirectory.Node voter, ServerName server, Incarnation incarnation) {
+        var verdict = new CompletableFuture<Verdict>();
+        LivenessPort.startThread(
+                "renew-at-" + voter.name(),
+                () -> {
+                    try {
+                        verdict.complete(requestBlocking(voter, server, incarnation));
+                    } catch (IOException | RuntimeException e) {
+                        verdict.completeExceptionally(e);
+                    }
+                });
+        return verdict;
+    }
+
+    private Verdict requestBlocking(NodeDirectory.Node voter, ServerName server, Incarnation incarnation)
+            throws IOException {
+        try (var connection = new Socket()) {
+            connection.connect(new InetSocketAddress(voter.address(), livenessPort), CONNECT_TIMEOUT_MILLIS);
+            connection.setTcpNoDelay(true);
+            connection.setSoTimeout(REPLY_TIMEOUT_MILLIS);
+            long id = requestIds.incrementAndGet();
+            connection
+                    .getOutputStream()
+                    .write(
+                            "%s renew %d %s %d\n"
+                                    .formatted(PROTOCOL, id, server, incarnation.value())
+                                    .getBytes(ASCII));
+            var line = String.valueOf(LivenessPort.readLine(LivenessPort.reader(connection)));
+            var expectedPrefix = "%s lease %d ".formatted(PROTOCOL, id);
+            if (!line.startsWith(expectedPrefix)) {
+                throw new IOException(voter.name() + " replied: " + line);
+            }
+            return Verdict.valueOf(line.substring(expectedPrefix.length()));
+        }
+    }
+
+    /**
+     * Returns a stage that completes with the first verdict, and fails only if all requests fail.
+     */
+    private static CompletionStage<Verdict> firstSuccessful(List<CompletionStage<Verdict>> requests) {
+        var result = new CompletableFuture<Verdict>();
+        if (requests.isEmpty()) {
+            result.completeExceptionally(new IOException("no other nodes are known yet"));
+        }
+        var remaining = new AtomicInteger(requests.size());
+        for (var request : requests) {
+            request.whenComplete((verdict, failure) -> {
+                if (verdict != null) {
+                    result.complete(verdict);
+                } else if (remaining.decrementAndGet() == 0) {
+                    result.completeExceptionally(
+                            failure != null ? failure : new IOException("no verdict"));
+                }
+            });
+        }
+        return result;
+    }
+}

@@ -1,0 +1,30 @@
+package dev.belay.cluster.liveness;
+
+import dev.belay.cluster.NodeDirectory;
+import static dev.belay.cluster.liveness.LivenessPort.ASCII;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+
+/** Sends a single request to another node's {@link LivenessPort}. */
+final class LivenessPortClient {
+    private static final int TIMEOUT_MILLIS = 500;
+
+    private LivenessPortClient() {}
+
+    /**
+     * Sends a request and returns the reply line, or the string "null" if the peer closes the
+     * connection.
+     */
+    static String query(NodeDirectory.Node peer, int port, String request) throws IOException {
+        try (var connection = new Socket()) {
+            connection.connect(new InetSocketAddress(peer.address(), port), TIMEOUT_MILLIS);
+            connection.setTcpNoDelay(true);
+            connection.setSoTimeout(TIMEOUT_MILLIS);
+            connection.getOutputStream().write((request + "\n").getBytes(ASCII));
+            return String.valueOf(
+                    LivenessPort.readLine(LivenessPort.reader(connection), NodeReport.MAX_LENGTH));
+        }
+    }
+}

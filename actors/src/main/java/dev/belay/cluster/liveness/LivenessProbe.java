@@ -1,0 +1,181 @@
+package dev.belay.cluster.liveness;
+
+import dev.belay.cluster.NodeDirectory;
+import static dev.belay.cluster.liveness.LivenessPort.ASCII;
+import static dev.belay.cluster.liveness.LivenessPort.PROTOCOL;
+
+import dev.belay.decision.server.ServerLiveness.ConnectResult;
+import dev.belay.os.Await;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.util.Optional;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps a connection open to one server's {@link LivenessPort} and probes it a few times per
+ * second. The listener receives every result, and is notified immediately when the connection
+ * breaks. While the node process refuses connections, this class also probes the port of the
+ * watchdogs, which supervise the server's VM processes and outlive the node process.
+ */
+final class LivenessProbe {
+    private static final Logger LOG = LoggerFactory.getLogger(LivenessProbe.class);
+    private static final int PROBE_INTERVAL_MILLIS = 200;
+    private static final int RETRY_INTERVAL_MILLIS = 50;
+    private static final int REPLY_TIMEOUT_MILLIS = 400;
+    private static final int CONNECT_TIMEOUT_MILLIS = 250;
+
+    /** Receives each probe result on the probe thread. */
+    interface Listener {
+        /**
+         * Handles a probe result.
+         * @param status the status that the node process reported, if it responded
+         */
+        void onResult(ConnectResult nodeResult, ConnectResult watchdogResult, Optional<LivenessPort.StatusReply> status);
+
+        default void onResult(ConnectResult nodeResult, ConnectResult watchdogResult) {
+            onResult(nodeResult, watchdogResult, Optional.empty());
+        }
+    }
+
+    private final NodeDirectory.Node server;
+    private final LivenessPort.Ports ports;
+    private final Supplier<Optional<Long>> removedUid;
+    private final Listener listener;
+    private volatile boolean stopped;
+
+    /** Kept so that an unexpected reply is logged only once. Accessed only by the probe thread. */
+    private String lastUnexpectedReply = "";
+
+    private LivenessProbe(
+            NodeDirectory.Node server,
+            LivenessPort.Ports ports,
+            Supplier<Optional<Long>> removedUid,
+            Listener listener) {
+        this.server = server;
+        this.ports = ports;
+        this.removedUid = removedUid;
+        this.listener = listener;
+    }
+
+    /**
+     * Starts probing the server.
+     * @param removedUid supplies the server's member UID if the cluster has removed it
+     * @return a callback that stops the probe
+     */
+    static Runnable start(
+            NodeDirectory.Node server,
+            LivenessPort.Ports ports,
+            Supplier<Optional<Long>> removedUid,
+            Listener listener) {
+        var probe = new LivenessProbe(server, ports, removedUid, listener);
+        LivenessPort.startThread("watch-" + server.name(), probe::run);
+        return () -> probe.stopped = true;
+    }
+
+    private void run() {
+        while (!stopped) {
+            try (var connection = new Socket()) {
+                connection.connect(address(ports.node()), CONNECT_TIMEOUT_MILLIS);
+                connection.setTcpNoDelay(true);
+                probeWhileConnected(connection);
+            } catch (SocketTimeoutException e) {
+                listener.onResult(ConnectResult.SILENT, ConnectResult.SILENT);
+            } catch (IOException e) {
+                onConnectionError(e);
+            }
+        }
+    }
+
+    /** Probes repeatedly until the connection breaks or a reply times out. */
+    private void probeWhileConnected(Socket connection) throws IOException {
+        var in = LivenessPort.reader(connection);
+        while (!stopped) {
+            connection.setSoTimeout(REPLY_TIMEOUT_MILLIS);
+            var request = removedUid.get().map(uid -> "removed " + uid).orElse("look");
+            connection.getOutputStream().write((PROTOCOL + " " + request + "\n").getBytes(ASCII));
+            var line = LivenessPort.readLine(in);
+            if (line == null) {
+                throw new IOException("closed");
+            }
+            var status = parseStatus(line);
+            listener.onResult(
+                    status.isPresent() ? ConnectResult.ANSWERED : ConnectResult.SILENT,
+                    ConnectResult.SILENT,
+                    status);
+            if (!awaitNextProbe(connection, in)) {
+                return;
+            }
+        }
+    }
+
+    private Optional<LivenessPort.StatusReply> parseStatus(String line) {
+        var status = LivenessPort.StatusReply.parse(line);
+        if (status == null || !status.name().equals(server.name())) {
+            if (!line.equals(lastUnexpectedReply)) {
+                lastUnexpectedReply = line;
+                LOG.warn(
+                        "liveness port {}:{} should belong to {}, but replied: {}",
+                        server.address(),
+                        ports.node(),
+                        server.name(),
+                        line);
+            }
+            return Optional.empty();
+        }
+        return Optional.of(status);
+    }
+
+    /**
+     * Waits until the next probe is due or the connection closes, and returns whether the
+     * connection is still open.
+     */
+    private static boolean awaitNextProbe(Socket connection, BufferedReader in) throws IOException {
+        connection.setSoTimeout(PROBE_INTERVAL_MILLIS);
+        try {
+            return in.read() >= 0;
+        } catch (SocketTimeoutException e) {
+            return true;
+        }
+    }
+
+    private void onConnectionError(IOException error) {
+        // One more attempt distinguishes a broken connection from an unreachable server.
+        if (ConnectErrors.isRefused(error) || connect(ports.node()) == ConnectResult.REFUSED) {
+            onConnectionRefused();
+        } else {
+            listener.onResult(ConnectResult.SILENT, ConnectResult.SILENT);
+            Await.sleepMillis(RETRY_INTERVAL_MILLIS);
+        }
+    }
+
+    /**
+     * Reports a dead process only if the node's cluster port also refuses connections, because a
+     * firewall may be blocking just the liveness port.
+     */
+    private void onConnectionRefused() {
+        if (connect(server.port()) == ConnectResult.REFUSED) {
+            listener.onResult(ConnectResult.REFUSED, connect(ports.replicas()));
+        } else {
+            listener.onResult(ConnectResult.SILENT, ConnectResult.SILENT);
+        }
+        Await.sleepMillis(RETRY_INTERVAL_MILLIS);
+    }
+
+    private ConnectResult connect(int port) {
+        try (var socket = new Socket()) {
+            socket.connect(address(port), CONNECT_TIMEOUT_MILLIS);
+            return ConnectResult.ANSWERED;
+        } catch (IOException e) {
+            return ConnectErrors.isRefused(e) ? ConnectResult.REFUSED : ConnectResult.SILENT;
+        }
+    }
+
+    private InetSocketAddress address(int port) {
+        return new InetSocketAddress(server.address(), port);
+    }
+}

@@ -1,0 +1,38 @@
+package dev.belay.cluster.liveness;
+
+import dev.belay.model.ServerName;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+
+/**
+ * Detects servers that respond but cannot get a lease (the permission to run VMs) even though the
+ * cluster has quorum. Their VMs would stay paused indefinitely, so these servers are treated as
+ * failed after a timeout.
+ */
+final class MissingLeaseDetector {
+    private final Duration timeout;
+    private final Map<ServerName, Duration> missingSince = new HashMap<>();
+
+    MissingLeaseDetector(Duration timeout) {
+        this.timeout = timeout;
+    }
+
+    /**
+     * Records a server's lease status.
+     * @param leaseMissing whether the server is responding and eligible for a lease, but has none
+     * @param now the observer's monotonic time
+     */
+    void update(ServerName server, boolean leaseMissing, Duration now) {
+        if (leaseMissing) {
+            missingSince.putIfAbsent(server, now);
+        } else {
+            missingSince.remove(server);
+        }
+    }
+
+    boolean isLost(ServerName server, Duration now) {
+        var since = missingSince.get(server);
+        return since != null && now.minus(since).compareTo(timeout) > 0;
+    }
+}

@@ -1,0 +1,79 @@
+package dev.belay.cluster.liveness;
+
+import dev.belay.decision.status.Concern;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Gatherers;
+import java.util.stream.Stream;
+
+/**
+ * Node-local status that other nodes fetch through the {@link LivenessPort}. Failover does not
+ * depend on it.
+ * @param console the external URL of the node's web console; may be empty
+ * @param hasUndeliveredAlerts whether alerts are still queued on this node. If this node fails,
+ * another node has to send them
+ */
+public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Concern> problems) {
+
+    static final String REQUEST = LivenessPort.PROTOCOL + " report";
+    static final int MAX_LENGTH = 64 * 1024;
+
+    private static final int FIELDS_PER_PROBLEM = 5;
+
+    public NodeReport {
+        problems = List.copyOf(problems);
+    }
+
+    String toLine() {
+        return Stream.concat(
+                        Stream.of(console, String.valueOf(hasUndeliveredAlerts)),
+                        problems.stream()
+                                .flatMap(problem ->
+                                        Stream.of(
+                                                problem.id(),
+                                                problem.kind().name(),
+                                                problem.title(),
+                                                problem.explanation(),
+                                                problem.remedy())))
+                .map(field -> URLEncoder.encode(field, StandardCharsets.UTF_8))
+                .collect(Collectors.joining(" ", REQUEST + " ", ""));
+    }
+
+    /**
+     * Parses the output of {@link #toLine}. Returns empty for any other input, such as the error
+     * reply from release 0.2.0, which does not support reports.
+     */
+    static Optional<NodeReport> parse(String line) {
+        try {
+            var fields =
+                    Stream.of(line.split(" ", -1))
+                            .skip(2)
+                            .map(field -> URLDecoder.decode(field, StandardCharsets.UTF_8))
+                            .toList();
+            if (!line.startsWith(REQUEST + " ") || fields.size() % FIELDS_PER_PROBLEM != 2) {
+                return Optional.empty();
+            }
+            var problems =
+                    fields.stream()
+                            .skip(2)
+                            .gather(Gatherers.windowFixed(FIELDS_PER_PROBLEM))
+                            .filter(values -> values.getFirst().contains("/"))
+                            .map(values ->
+                                    Concern.notice(
+                                            values.get(0),
+                                            Concern.Kind.valueOf(values.get(1)),
+                                            values.get(2),
+                                            values.get(3),
+                                            values.get(4)))
+                            .toList();
+            return Optional.of(
+                    new NodeReport(fields.get(0), Boolean.parseBoolean(fields.get(1)), problems));
+        } catch (IllegalArgumentException _) {
+            return Optional.empty();
+        }
+    }
+}

@@ -1,0 +1,448 @@
+package dev.belay.cluster.liveness;
+
+import dev.belay.cluster.ClusterModel;
+import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.PartitionView;
+import dev.belay.cluster.PartitionWorkload;
+import dev.belay.cluster.ReconnectingServers;
+import dev.belay.cluster.SelfDowned;
+import dev.belay.decision.Evidence;
+import dev.belay.decision.server.IsolationCheck;
+import dev.belay.decision.server.ServerLiveness;
+import dev.belay.decision.server.ServerLiveness.ConnectResult;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.server.VanishedServerCount;
+import dev.belay.model.Incarnation;
+import dev.belay.model.ServerName;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.apache.pekko.actor.typed.Behavior;
+import org.apache.pekko.actor.typed.PostStop;
+import org.apache.pekko.actor.typed.eventstream.EventStream;
+import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
+import org.apache.pekko.actor.typed.javadsl.ActorContext;
+import org.apache.pekko.actor.typed.javadsl.Adapter;
+import org.apache.pekko.actor.typed.javadsl.Behaviors;
+import org.apache.pekko.actor.typed.javadsl.Receive;
+import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
+import org.apache.pekko.cluster.Cluster;
+import org.apache.pekko.cluster.Member;
+import org.apache.pekko.cluster.MemberStatus;
+import org.apache.pekko.cluster.UniqueAddress;
+import scala.jdk.javaapi.CollectionConverters;
+
+/**
+ * Detects server failures from Pekko heartbeats and liveness probes. It notifies the server
+ * entities (the actors that manage one server each) that run on this node. Only this node's own
+ * observations can mark a server as lost, so a delayed report never causes fencing. Observations by
+ * other nodes can only show that a server is still alive. Each node runs one instance, which has no
+ * persistent state.
+ */
+public final class ServerFailureDetector extends AbstractBehavior<ServerFailureDetector.Message> {
+    public sealed interface Message {}
+
+    /**
+     * Subscribes to a server's status. The listener is notified repeatedly while the server is
+     * unresponsive, and once when it responds.
+     */
+    public record Subscribe(ServerName server, ActorRef<Notification> listener) implements Message {}
+
+    record CheckServers() implements Message {}
+
+    record ProbeCompleted(
+            ServerName server,
+            ConnectResult nodeResult,
+            ConnectResult watchdogResult,
+            Optional<LivenessPort.StatusReply> status)
+            implements Message {}
+
+    public sealed interface Notification {}
+
+    /**
+     * The server has responded to this node again, or for the first time.
+     * @param incarnation the generation number that the server reported. It is empty if only Pekko
+     * heartbeats arrived. In that case the server still runs the same process as before it became
+     * unreachable
+     */
+    public record ServerResponded(ServerName server, Optional<Incarnation> incarnation) implements Notification {}
+
+    /**
+     * The server is unresponsive, or has been without a lease (its permission to run VMs) for too
+     * long.
+     * @param vanishedCount the number of servers that vanished at about the same time. It includes
+     * this server, and servers that have only just returned
+     * @param totalCount the number of vanished servers plus the number of responding servers
+     * @param processDead whether connections to the server's node process are refused
+     * @param silentFor the time since anything was last received from the server
+     */
+    public record ServerLost(
+            ServerName server,
+            List<Evidence> evidence,
+            int vanishedCount,
+            int totalCount,
+            boolean processDead,
+            Duration silentFor)
+            implements Notification {}
+
+    private static final Duration CHECK_INTERVAL = Duration.ofMillis(100);
+    private static final Duration REMOVAL_GRACE_PERIOD = Duration.ofSeconds(2);
+    private static final String VOTER_ROLE = "voter";
+
+    private final NodeDirectory directory;
+    private final ServerLiveness.Timeouts timeouts;
+    private final Duration massFailureWindow;
+    private final ClusterModel model;
+    private final Cluster cluster;
+    private final Map<ServerName, ActorRef<Notification>> listeners = new HashMap<>();
+
+    /** The servers whose listeners must be notified as soon as the server responds. */
+    private final Set<ServerName> notifyOnResponse = new HashSet<>();
+
+    private final Map<ServerName, ServerLiveness> livenessByServer = new HashMap<>();
+    private final Map<ServerName, UniqueAddress> lastKnownAddresses = new HashMap<>();
+
+    /** The time at which each former member was first found missing from the member list. */
+    private final Map<ServerName, Duration> absentSince = new HashMap<>();
+
+    /** The UIDs of permanently removed members. The probe threads read this map. */
+    private final Map<ServerName, Long> removedUids = new ConcurrentHashMap<>();
+
+    private final Map<ServerName, Runnable> probeCancelers = new HashMap<>();
+
+    private final LivenessPort.Ports ports;
+    private final MissingLeaseDetector missingLeaseDetector;
+    private final BrokenLinkDetector brokenLinkDetector = new BrokenLinkDetector();
+    private final BooleanSupplier hasQuorum;
+    private final ReconnectingServers reconnectingServers;
+    private boolean selfDownedPublished;
+
+    /**
+     * Creates the actor's behavior.
+     * @param massFailureWindow the maximum time between two server failures that count as
+     * simultaneous
+     */
+    public static Behavior<Message> create(
+            NodeDirectory directory,
+            ServerLiveness.Timeouts timeouts,
+            Duration massFailureWindow,
+            LivenessPort.Ports ports,
+            ClusterModel model) {
+        return Behaviors.setup(context ->
+                Behaviors.withTimers(timers ->
+                        new ServerFailureDetector(
+                                context, timers, directory, timeouts, massFailureWindow, ports, model)));
+    }
+
+    private ServerFailureDetector(
+            ActorContext<Message> context,
+            TimerScheduler<Message> timers,
+            NodeDirectory directory,
+            ServerLiveness.Timeouts timeouts,
+            Duration massFailureWindow,
+            LivenessPort.Ports ports,
+            ClusterModel model) {
+        super(context);
+        context.setLoggerName(ServerFailureDetector.class);
+        this.directory = directory;
+        this.timeouts = timeouts;
+        this.massFailureWindow = massFailureWindow;
+        this.model = model;
+        this.missingLeaseDetector = new MissingLeaseDetector(timeouts.absent());
+        this.cluster = Cluster.get(Adapter.toClassic(context.getSystem()));
+        var setup = Adapter.toClassic(context.getSystem()).settings().setup();
+        this.hasQuorum =
+                setup.get(PartitionWorkload.class)
+                        .<BooleanSupplier>map(workload -> workload::hasQuorum)
+                        .orElse(() -> false);
+        this.reconnectingServers = setup.get(ReconnectingServers.class).orElseThrow();
+        this.ports = ports;
+        updateProbes();
+        timers.startTimerWithFixedDelay(new CheckServers(), CHECK_INTERVAL);
+    }
+
+    /** Starts probing new servers, and stops probing servers that have left the cluster. */
+    private void updateProbes() {
+        var servers = directory.servers();
+        var names = servers.stream().map(NodeDirectory.Node::name).collect(Collectors.toSet());
+        for (var probedServer : List.copyOf(probeCancelers.keySet())) {
+            if (!names.contains(probedServer)) {
+                Objects.requireNonNull(probeCancelers.remove(probedServer)).run();
+                livenessByServer.remove(probedServer);
+                listeners.remove(probedServer);
+            }
+        }
+        for (var server : servers) {
+            if (!server.name().equals(directory.self())) {
+                probeCancelers.computeIfAbsent(server.name(), _ -> startProbe(server));
+            }
+        }
+    }
+
+    private Runnable startProbe(NodeDirectory.Node server) {
+        var self = getContext().getSelf();
+        return LivenessProbe.start(
+                server,
+                ports,
+                () -> Optional.ofNullable(removedUids.get(server.name())),
+                (nodeResult, watchdogResult, status) -> {
+                    reconnectingServers.onProbeResult(
+                            server.address(), nodeResult, status.map(LivenessPort.StatusReply::runId), now().monotonic());
+                    self.tell(new ProbeCompleted(server.name(), nodeResult, watchdogResult, status));
+                });
+    }
+
+    @Override
+    public Receive<Message> createReceive() {
+        return newReceiveBuilder()
+                .onSignal(
+                        PostStop.class,
+                        _ -> {
+                            probeCancelers.values().forEach(Runnable::run);
+                            return this;
+                        })
+                .onAnyMessage(this::onMessage)
+                .build();
+    }
+
+    private Behavior<Message> onMessage(Message message) {
+        switch (message) {
+            case Subscribe(var server, var listener) -> {
+                listeners.put(server, listener);
+                notifyOnResponse.add(server);
+            }
+            case CheckServers() -> checkServers();
+            case ProbeCompleted probe when directory.node(probe.server()).isEmpty() -> {
+                // The result was in flight when the server left the cluster.
+            }
+            case ProbeCompleted(var server, var nodeResult, var watchdogResult, var status) -> {
+                updateLiveness(server, liveness(server).withProbeResults(nodeResult, watchdogResult, now()));
+                missingLeaseDetector.update(
+                        server, status.filter(this::lacksLeaseDespiteQuorum).isPresent(), now().monotonic());
+                status.ifPresent(reply -> notifyResponded(server, Optional.of(reply.incarnation())));
+                // Rereads the heartbeat status after each probe so that no verdict rests on stale
+                // heartbeats.
+                checkServers();
+            }
+        }
+        return this;
+    }
+
+    private void checkServers() {
+        // This handles the case in which another node has downed this node. A node that downs
+        // itself publishes the event at that moment.
+        if (!selfDownedPublished && cluster.selfMember().status() == MemberStatus.down()) {
+            selfDownedPublished = true;
+            getContext().getSystem().eventStream().tell(new EventStream.Publish<>(new SelfDowned()));
+        }
+        if (cluster.selfMember().status() != MemberStatus.up()) {
+            return;
+        }
+        updateProbes();
+        trackRemovedMembers();
+        var reachable = new HashSet<ServerName>();
+        var responding = new HashSet<ServerName>();
+        for (var member : cluster.state().getMembers()) {
+            if (isUp(member)) {
+                boolean unreachable = isUnreachableFromSelf(member);
+                if (!unreachable) {
+                    member.address().getHost().ifPresent(reconnectingServers::onHeartbeat);
+                }
+                nameOf(member)
+                        .ifPresent(name -> {
+                            if (!unreachable) {
+                                reachable.add(name);
+                            }
+                            if (!unreachable || isReachedByMajoritySide(member)) {
+                                responding.add(name);
+                            }
+                        });
+            }
+        }
+        model.updateReachability(reachable, responding);
+        model.updateBrokenLinks(brokenLinkDetector.update(observersByUnreachable(), responding, now().monotonic()));
+        reachable.forEach(server -> notifyResponded(server, Optional.empty()));
+        for (var server : directory.servers()) {
+            var name = server.name();
+            updateLiveness(name, liveness(name).withHeartbeatStatus(responding.contains(name), now()));
+        }
+        directory.servers().forEach(server -> notifyIfLost(server.name()));
+    }
+
+    /**
+     * Records the members that the cluster has removed. Their nodes can rejoin only as new members.
+     * A removal counts only after a grace period, because Pekko also reports all members as removed
+     * when the local node shuts down.
+     */
+    private void trackRemovedMembers() {
+        var currentMembers = new HashMap<ServerName, UniqueAddress>();
+        for (var member : cluster.state().getMembers()) {
+            nameOf(member).ifPresent(name -> currentMembers.put(name, member.uniqueAddress()));
+        }
+        lastKnownAddresses.putAll(currentMembers);
+        absentSince.keySet().removeAll(currentMembers.keySet());
+        removedUids.keySet().removeAll(currentMembers.keySet());
+        var now = now().monotonic();
+        lastKnownAddresses.forEach((name, member) -> {
+            var since = currentMembers.containsKey(name) ? now : absentSince.computeIfAbsent(name, _ -> now);
+            if (now.minus(since).compareTo(REMOVAL_GRACE_PERIOD) > 0) {
+                removedUids.put(name, member.longUid());
+            }
+        });
+    }
+
+    private static boolean isUp(Member member) {
+        return member.status() == MemberStatus.up() || member.status() == MemberStatus.weaklyUp();
+    }
+
+    /**
+     * Uses only this node's own observation. Pekko's unreachable set is unsuitable, because it also
+     * includes members that only some other node cannot reach.
+     */
+    private boolean isUnreachableFromSelf(Member member) {
+        return !cluster.readView()
+                .reachability()
+                .isReachable(cluster.selfUniqueAddress(), member.uniqueAddress());
+    }
+
+    private Map<ServerName, Set<ServerName>> observersByUnreachable() {
+        var observersByNode = new HashMap<ServerName, Set<ServerName>>();
+        CollectionConverters.asJava(
+                        cluster.readView().reachability().observersGroupedByUnreachable())
+                .forEach((unreachableNode, observers) ->
+                        nameOf(unreachableNode)
+                                .ifPresent(node ->
+                                        observersByNode.put(
+                                                node,
+                                                CollectionConverters.asJava(observers).stream()
+                                                        .flatMap(observer -> nameOf(observer).stream())
+                                                        .collect(Collectors.toSet()))));
+        return observersByNode;
+    }
+
+    /**
+     * Returns whether other nodes on the majority side reach the member. If so, only its link to
+     * this node is broken, so it still renews its lease and is not lost.
+     */
+    private boolean isReachedByMajoritySide(Member member) {
+        var members = new HashSet<UniqueAddress>();
+        var voters = new HashSet<UniqueAddress>();
+        for (var peer : cluster.state().getMembers()) {
+            if (isUp(peer)) {
+                members.add(peer.uniqueAddress());
+                if (peer.hasRole(VOTER_ROLE)) {
+                    voters.add(peer.uniqueAddress());
+                }
+            }
+        }
+        return new PartitionView(
+                        cluster.selfUniqueAddress(),
+                        members,
+                        voters,
+                        cluster.readView().reachability())
+                .isReachedByMajoritySide(member.uniqueAddress());
+    }
+
+    private boolean lacksLeaseDespiteQuorum(LivenessPort.StatusReply status) {
+        return status.leaseMillis() == 0
+                && hasQuorum.getAsBoolean()
+                && model.server(status.name()).flatMap(ServerState::live).isPresent();
+    }
+
+    private void notifyResponded(ServerName server, Optional<Incarnation> incarnation) {
+        var listener = listeners.get(server);
+        if (listener != null
+                && notifyOnResponse.contains(server)
+                && detectLoss(server).isEmpty()
+                && notifyOnResponse.remove(server)) {
+            listener.tell(new ServerResponded(server, incarnation));
+        }
+    }
+
+    private void notifyIfLost(ServerName server) {
+        var listener = listeners.get(server);
+        if (listener != null && (isSuspect(server) || !isIsolated())) {
+            detectLoss(server)
+                    .ifPresent(notification -> {
+                        notifyOnResponse.add(server);
+                        listener.tell(notification);
+                    });
+        }
+    }
+
+    /** Returns the notification to send if the server is considered lost, or empty otherwise. */
+    private Optional<ServerLost> detectLoss(ServerName server) {
+        var now = now().monotonic();
+        var liveness = isSuspect(server) ? liveness(server).withEverUp() : liveness(server);
+        var verdict = liveness.evaluate(now, hasVms(server), timeouts);
+        boolean leaseOverdue = missingLeaseDetector.isLost(server, now);
+        if (!leaseOverdue && !(verdict instanceof ServerLiveness.Verdict.Lost)) {
+            return Optional.empty();
+        }
+        var observer = directory.self().value();
+        var evidence = new ArrayList<>(liveness.evidence(server, observer));
+        if (leaseOverdue) {
+            evidence.add(
+                    new Evidence(
+                            Instant.now(),
+                            observer,
+                            "%s is responding but has had no lease for %d s"
+                                    .formatted(server, timeouts.absent().toSeconds())));
+        }
+        var count = VanishedServerCount.of(server, livenessByServer, model.servers(), now, massFailureWindow);
+        return Optional.of(
+                new ServerLost(
+                        server,
+                        evidence,
+                        count.vanished(),
+                        count.total(),
+                        verdict instanceof ServerLiveness.Verdict.Lost lostVerdict && lostVerdict.isProcessDead(),
+                        liveness.silenceDuration(now)));
+    }
+
+    private boolean isIsolated() {
+        return IsolationCheck.isIsolated(hasQuorum.getAsBoolean(), livenessByServer.values());
+    }
+
+    private boolean isSuspect(ServerName server) {
+        return model.server(server).filter(ServerState.Suspect.class::isInstance).isPresent();
+    }
+
+    private boolean hasVms(ServerName server) {
+        return model.server(server)
+                .flatMap(ServerState::live)
+                .filter(live -> !live.reservations().isEmpty())
+                .isPresent();
+    }
+
+    private ServerLiveness liveness(ServerName server) {
+        return livenessByServer.computeIfAbsent(server, _ -> ServerLiveness.initial(now()));
+    }
+
+    private void updateLiveness(ServerName server, ServerLiveness liveness) {
+        livenessByServer.put(server, liveness);
+    }
+
+    private static ServerLiveness.Moment now() {
+        return new ServerLiveness.Moment(Duration.ofNanos(System.nanoTime()), Instant.now());
+    }
+
+    private Optional<ServerName> nameOf(Member member) {
+        return nameOf(member.uniqueAddress());
+    }
+
+    private Optional<ServerName> nameOf(UniqueAddress node) {
+        return node.address().getHost().flatMap(directory::nodeAt).map(NodeDirectory.Node::name);
+    }
+}

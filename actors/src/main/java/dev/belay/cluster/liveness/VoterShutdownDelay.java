@@ -1,0 +1,88 @@
+package dev.belay.cluster.liveness;
+
+import dev.belay.cluster.NodeDirectory;
+import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.model.ServerName;
+import dev.belay.os.TimeMark;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.function.Predicate;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Delays this node's exit during a machine shutdown for as long as other nodes need its vote.
+ * Several machines may shut down together, for example on a UPS signal. Without the delay, the
+ * cluster would lose quorum while guests are still powering off. Those guests would be paused, and
+ * killed half a minute later.
+ * @param runsVms tests whether a server runs any VMs, according to this node's state
+ * @param peerPort the liveness port of the other nodes
+ */
+public record VoterShutdownDelay(
+        NodeDirectory directory, Predicate<ServerName> runsVms, LivenessPort livenessPort, int peerPort) {
+    private static final Logger LOG = LoggerFactory.getLogger(VoterShutdownDelay.class);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
+
+    /** A UPS may signal the other machines several seconds later. */
+    private static final Duration PEER_SHUTDOWN_GRACE_PERIOD = Duration.ofSeconds(20);
+
+    enum DelayReason {
+        NONE,
+        /** Another server is shutting down, and its guests are still powering off. */
+        GUESTS_POWERING_OFF,
+        /** VMs are running on servers that have not begun to shut down. */
+        QUORUM_NEEDED
+    }
+
+    /** Makes the liveness port report that this node is shutting down. */
+    public void announceShutdown() {
+        livenessPort.markShuttingDown();
+    }
+
+    /** Blocks until this node may exit or the timeout elapses. */
+    public void waitWhileVoteNeeded(Duration timeout) throws InterruptedException {
+        var startedAt = TimeMark.now();
+        var loggedReason = DelayReason.NONE;
+        while (true) {
+            var reason = delayReason();
+            var maxDelay = reason == DelayReason.QUORUM_NEEDED ? PEER_SHUTDOWN_GRACE_PERIOD : timeout;
+            if (reason == DelayReason.NONE || startedAt.isOlderThan(maxDelay) || startedAt.isOlderThan(timeout)) {
+                return;
+            }
+            if (reason != loggedReason) {
+                LOG.warn(
+                        reason == DelayReason.QUORUM_NEEDED
+                                ? "stopping this node will break quorum and pause all VMs; waiting briefly in case other nodes are also shutting down"
+                                : "delaying shutdown: other nodes need this node's vote until their guests have powered off");
+                loggedReason = reason;
+            }
+            Thread.sleep(POLL_INTERVAL);
+        }
+    }
+
+    DelayReason delayReason() {
+        if (!directory.selfNode().voter()) {
+            return DelayReason.NONE;
+        }
+        long voterCount = directory.nodes().stream().filter(Node::voter).count();
+        int remainingVoters = 0;
+        var reason = DelayReason.NONE;
+        for (var node : directory.nodes()) {
+            if (node.name().equals(directory.self())) {
+                continue;
+            }
+            try {
+                boolean shuttingDown =
+                        LivenessPortClient.query(node, peerPort, LivenessPort.SHUTDOWN_STATUS_REQUEST)
+                                .equals(LivenessPort.SHUTTING_DOWN_REPLY);
+                remainingVoters += node.voter() && !shuttingDown ? 1 : 0;
+                if (runsVms.test(node.name()) && reason != DelayReason.GUESTS_POWERING_OFF) {
+                    reason = shuttingDown ? DelayReason.GUESTS_POWERING_OFF : DelayReason.QUORUM_NEEDED;
+                }
+            } catch (IOException _) {
+                // The node is already off or unreachable, so there is no point in waiting for it.
+            }
+        }
+        return 2L * remainingVoters > voterCount ? DelayReason.NONE : reason;
+    }
+}

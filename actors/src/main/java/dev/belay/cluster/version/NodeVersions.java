@@ -1,0 +1,86 @@
+package dev.belay.cluster.version;
+
+import dev.belay.cluster.NodeDirectory;
+import dev.belay.model.ServerName;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.IntSupplier;
+import java.util.stream.Collectors;
+import org.apache.pekko.actor.typed.ActorSystem;
+import org.apache.pekko.cluster.Member;
+import org.apache.pekko.cluster.MemberStatus;
+import org.apache.pekko.cluster.typed.Cluster;
+
+/**
+ * Reports which build each node runs, and whether the current {@link ClusterVersion} allows a
+ * feature.
+ */
+public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSupplier version) {
+    public int clusterVersion() {
+        return version.getAsInt();
+    }
+
+    /**
+     * Returns the reason why features of the given cluster version are not available yet, or empty
+     * if they are.
+     */
+    public Optional<String> refusalReason(int requiredVersion) {
+        int version = clusterVersion();
+        if (requiredVersion <= version) {
+            return Optional.empty();
+        }
+        var builds = builds();
+        var blockingNodes = VersionUpgradeTimer.blockingNodes(version, nodeNames(), builds);
+        return Optional.of(
+                blockingNodes.isEmpty()
+                        ? "All nodes have Belay %s, but the update is not finalized yet. Wait a few minutes, or run belay update --finish"
+                                .formatted(BuildVersion.current().release())
+                        : describeBlockingNodes(blockingNodes, builds));
+    }
+
+    /** Returns a message for the user about the nodes that block the next cluster version. */
+    public static String describeBlockingNodes(List<ServerName> blockingNodes, Map<ServerName, BuildVersion> builds) {
+        return blockingNodes.stream()
+                .map(node -> {
+                    var build = builds.get(node);
+                    if (build == null) {
+                        return node + " is unreachable";
+                    }
+                    return node
+                            + " has "
+                            + (build.release().isEmpty() ? "an older version" : build.release());
+                })
+                .collect(
+                        Collectors.joining(
+                                ", ",
+                                "This requires Belay %s on all nodes: "
+                                        .formatted(BuildVersion.current().release()),
+                                ""));
+    }
+
+    public List<ServerName> nodeNames() {
+        return directory.nodes().stream().map(NodeDirectory.Node::name).toList();
+    }
+
+    /** Returns the builds of the nodes that are up and reachable. */
+    public Map<ServerName, BuildVersion> builds() {
+        var clusterState = Cluster.get(system).state();
+        var builds = new HashMap<ServerName, BuildVersion>();
+        for (var member : clusterState.getMembers()) {
+            if (isUp(member) && !clusterState.getUnreachable().contains(member)) {
+                member.address()
+                        .getHost()
+                        .flatMap(directory::nodeAt)
+                        .ifPresent(node ->
+                                builds.put(node.name(), BuildVersion.parse(member.appVersion().version())));
+            }
+        }
+        return builds;
+    }
+
+    private static boolean isUp(Member member) {
+        return member.status() == MemberStatus.up() || member.status() == MemberStatus.weaklyUp();
+    }
+}

@@ -1,0 +1,53 @@
+package dev.belay.cluster.version;
+
+import dev.belay.model.RunRight;
+import java.util.Optional;
+
+/** The {@link QemuBuilds} that the other servers last reported. */
+public interface PeerQemuBuilds {
+    /** The implementation for a server without peers. */
+    PeerQemuBuilds NONE =
+            new PeerQemuBuilds() {
+                @Override
+                public boolean isUsableOnAll(String build) {
+                    return true;
+                }
+
+                @Override
+                public boolean isRunningOnAny(String build) {
+                    return false;
+                }
+
+                @Override
+                public Optional<String> buildOf(RunRight replica) {
+                    return Optional.empty();
+                }
+            };
+
+    /**
+     * Returns whether all peers can start VMs with this build, ignoring peers that have never
+     * reported. This method does not block.
+     */
+    boolean isUsableOnAll(String build);
+
+    /**
+     * Returns whether any peer has reported a VM running with this build. This method does not
+     * block.
+     */
+    boolean isRunningOnAny(String build);
+
+    /**
+     * Returns the QEMU build of a replica (a VM's process on one server). This method queries that
+     * server and blocks for up to a second. The result is empty if the server does not reply or
+     * does not support the query.
+     */
+    Optional<String> buildOf(RunRight replica);
+
+    /**
+     * Queries a replica's versioned machine type in the same way as {@link #buildOf}. This requires
+     * cluster version 4.
+     */
+    default Optional<String> machineType(RunRight replica) {
+        return Optional.empty();
+    }
+}

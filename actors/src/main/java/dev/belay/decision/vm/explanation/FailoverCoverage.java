@@ -1,0 +1,154 @@
+package dev.belay.decision.vm.explanation;
+
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Determines whether a VM could fail over if its server failed, and explains any obstacle to the
+ * user. A {@link RunRight} identifies a replica, which is the VM's process on one server.
+ */
+final class FailoverCoverage {
+    private FailoverCoverage() {}
+
+    /**
+     * Returns whether the replica's server responds and has not restarted since the replica
+     * started.
+     */
+    static boolean isStatusCurrent(RunRight runRight, ClusterView view) {
+        return staleReason(runRight, view).isEmpty();
+    }
+
+    /**
+     * Returns why the replica's recorded status may be stale. The text describes its server, as in
+     * "has since restarted".
+     */
+    static Optional<String> staleReason(RunRight runRight, ClusterView view) {
+        var server = view.server(runRight.server());
+        if (server.filter(serverView -> serverView.incarnation().isAfter(runRight.incarnation())).isPresent()) {
+            return Optional.of("has since restarted");
+        }
+        return server.filter(serverView -> !serverView.acceptsWork()).map(_ -> "is not responding to this node");
+    }
+
+    /**
+     * Returns whether another server could host the VM, even if all VMs of its server failed over
+     * together.
+     */
+    static boolean hasFailoverTarget(Present state, RunRight runRight, ClusterView view) {
+        var refusals = List.of(new PlacementRefusal(runRight.server(), "the VM is already running there", true));
+        return ServerEligibility.bestServerAllowingQuarantine(state.vm(), view, refusals).isPresent()
+                && shortage(state, view).isEmpty();
+    }
+
+    private static Optional<ClusterView.Shortage> shortage(Present state, ClusterView view) {
+        return Optional.ofNullable(view.shortages().get(state.vm().spec().name()));
+    }
+
+    /** Explains why the VM could not start elsewhere if its server failed. */
+    static String describeMissingTarget(Present state, ServerName currentServer, ClusterView view) {
+        var shortage = shortage(state, view);
+        if (shortage.isPresent()) {
+            return "If %s fails, the other servers have enough memory for %s, but are %d MiB short for this VM."
+                    .formatted(currentServer, joinCompetingVms(shortage.get()), shortage.get().missingMiB());
+        }
+        if (state.vm().spec().isPinned()) {
+            return "A local disk pins the VM to this server. If the server fails, the VM stays down until the server is back.";
+        }
+        if (state.vm().spec().isMirrored()) {
+            return "Only this server has the VM's disks. If the server fails, the VM stays down until the server is back. "
+                    + describeMissingSecondServer(state.vm(), view);
+        }
+        return view.servers().size() < 2
+                ? "Not protected, because there is no other server to fail over to."
+                : "Not protected, because no other server can take over (%s)."
+                        .formatted(joinRefusals(ServerEligibility.refusalsOfOtherServers(state.vm(), view, currentServer)));
+    }
+
+    /** Explains why the mirror's server could not start the VM. */
+    static String describeMirrorObstacle(Running state, ClusterView view) {
+        return shortage(state, view).isPresent()
+                ? describeMissingTarget(state, state.runRight().server(), view)
+                : "Blocked by "
+                        + joinRefusals(
+                                ServerEligibility.refusalsOfOtherServers(state.vm(), view, state.runRight().server()).stream()
+                                        .filter(refusal -> ServerEligibility.hasUpToDateDisks(state.vm(), refusal.server()))
+                                        .toList())
+                        + ".";
+    }
+
+    private static String joinCompetingVms(ClusterView.Shortage shortage) {
+        var names = new ArrayList<>(shortage.competingVms().stream().map(VmName::value).toList());
+        if (shortage.unlistedCount() > 0) {
+            names.add(shortage.unlistedCount() + " more");
+        }
+        var last = names.removeLast();
+        return names.isEmpty() ? last : String.join(", ", names) + " and " + last;
+    }
+
+    /** Returns a warning if an operator has disarmed (suspended) automatic failover. */
+    static String disarmedWarning(ClusterView view) {
+        return view.disarmPeriod()
+                .map(disarmPeriod -> " Not protected, because " + disarmPeriod.describe() + ".")
+                .orElse("");
+    }
+
+    static boolean wouldLoseQuorum(RunRight runRight, ClusterView view) {
+        return !view.votes().canLose(runRight.server());
+    }
+
+    /** Returns a warning if losing any of these replicas' servers would break the quorum. */
+    static String quorumWarning(ClusterView view, RunRight... replicas) {
+        return Stream.of(replicas)
+                .flatMap(runRight -> view.votes().quorumLossWarning(runRight.server()).stream())
+                .findFirst()
+                .map(warning -> " However, the VM is currently not protected. " + warning)
+                .orElse("");
+    }
+
+    static String describeMissingSecondServer(Vm vm, ClusterView view) {
+        var refusals = vm.secondarySearch().refusals();
+        boolean wasSyncAttempted = refusals.isEmpty() || !ServerEligibility.reportedRefusals(refusals).isEmpty();
+        if (vm.secondarySearch().failures() > 0 && wasSyncAttempted) {
+            return refusals.isEmpty()
+                    ? "Replication was interrupted (see belay events) and will be retried after a delay."
+                    : "The last sync attempt failed (%s). Retrying after a delay."
+                            .formatted(joinRefusals(refusals));
+        }
+        if (refusals.isEmpty()) {
+            return view.servers().size() < 2
+                    ? "Not protected, because there is no other server to replicate to."
+                    : "Looking for a second server.";
+        }
+        return vm.needsMirror()
+                ? "No other server can mirror the disks (%s). Replication starts as soon as a server is available."
+                        .formatted(joinRefusals(refusals))
+                : "No other server can host the secondary (%s). Syncing starts once a server is available with %d MiB free, twice the VM's memory."
+                        .formatted(
+                                joinRefusals(refusals),
+                                PairEligibility.secondaryMiB(vm.spec(), PairPurpose.LOCKSTEP));
+    }
+
+    static String joinRefusals(List<PlacementRefusal> refusals) {
+        return refusals.stream()
+                .map(refusal -> refusal.server() + ": " + stripTrailingPeriod(refusal.explanation()))
+                .collect(Collectors.joining("; "));
+    }
+
+    static String stripTrailingPeriod(String text) {
+        return text.endsWith(".") ? text.substring(0, text.length() - 1) : text;
+    }
+}

@@ -1,0 +1,379 @@
+package dev.belay.decision.vm.explanation;
+
+import dev.belay.model.WireName;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.server.ServerState.Registered;
+import dev.belay.decision.server.ServerState.Maintenance;
+import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.placement.DiskJobConflicts;
+import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.lifecycle.VmRecovery;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState.BackingOff;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.FailingOver;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Placing;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Starting;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The user-facing status of a VM while its server is evacuated for maintenance. The evacuation is
+ * complete once every VM has left the server and is running elsewhere.
+ * @param inProgress true if the VM will leave without intervention; false if an operator has to act
+ */
+public record VmEvacuationStatus(VmName vm, @WireName("moves") boolean inProgress, @WireName("why") String reason) {
+
+    /**
+     * Returns the status of each VM that the server's evacuation is waiting for.
+     * @param maintenance the server's maintenance settings, which are more recent than those in the
+     * view
+     */
+    public static List<VmEvacuationStatus> of(
+            Registered server, Maintenance maintenance, List<Present> vms, ClusterView view) {
+        var name = server.server().name();
+        var statuses = new ArrayList<VmEvacuationStatus>();
+        vms.forEach(vm ->
+                of(name, maintenance, vm, view).map(status -> status.withBlockingJobs(vm, view)).ifPresent(statuses::add));
+        ServerState.live(server)
+                .ifPresent(live -> {
+                    var listedVms = new HashSet<>(statuses.stream().map(VmEvacuationStatus::vm).toList());
+                    live.reservations().keySet().stream()
+                            .filter(vm -> !listedVms.contains(vm))
+                            .forEach(vm -> statuses.add(inProgress(vm, "releasing its reserved memory")));
+                });
+        statuses.sort(Comparator.comparing(status -> status.vm().value()));
+        return List.copyOf(statuses);
+    }
+
+    /** Returns the VMs that have no secondary or mirror because this server is in maintenance. */
+    public static List<VmName> unprotectedVms(ServerName server, List<Present> vms) {
+        return vms.stream()
+                .filter(vm ->
+                        vm instanceof Running running
+                                && running.vm().needsSecondServer()
+                                && !running.runRight().server().equals(server))
+                .filter(vm ->
+                        vm.vm().secondarySearch().refusals().stream()
+                                .anyMatch(refusal ->
+                                        refusal.server().equals(server)
+                                                && refusal.isForMaintenance()))
+                .map(vm -> vm.vm().spec().name())
+                .toList();
+    }
+
+    private VmEvacuationStatus withBlockingJobs(Present state, ClusterView view) {
+        return DiskJobConflicts.describeBlockingJobs(state, view)
+                .filter(_ -> inProgress || !state.vm().shouldRun())
+                .map(jobs -> inProgress(vm, "waiting for " + jobs))
+                .orElse(this);
+    }
+
+    private static Optional<VmEvacuationStatus> of(
+            ServerName server, Maintenance maintenance, Present state, ClusterView view) {
+        var vm = state.vm().spec().name();
+        return switch (state) {
+            case Running s when isOn(s.runRight(), server) -> Optional.of(whileRunning(s, maintenance, view));
+            case Running s when s.vm().mirror().filter(mirror -> isOn(mirror, server)).isPresent() ->
+                    Optional.of(inProgress(vm, "dropping its mirror on this server"));
+            case Pairing s
+                    when s.purpose() == PairPurpose.MIRROR
+                            && isOn(s.runRight(), server)
+                            && !EvacuationPolicy.isReadyToMigrate(s.vm(), s.runRight(), view) ->
+                    Optional.of(whileSyncingMirror(s.vm(), s.runRight(), s.candidate(), maintenance, view));
+            case Syncing s
+                    when s.purpose() == PairPurpose.MIRROR
+                            && isOn(s.primary(), server)
+                            && !EvacuationPolicy.isReadyToMigrate(s.vm(), s.primary(), view) ->
+                    Optional.of(whileSyncingMirror(s.vm(), s.primary(), s.secondary().server(), maintenance, view));
+            case Pairing s when isOn(s.runRight(), server) ->
+                    Optional.of(
+                            inProgress(
+                                    vm,
+                                    "reserving memory on server %s for the migration"
+                                            .formatted(s.candidate())));
+            case Syncing s when isOn(s.primary(), server) ->
+                    Optional.of(
+                            inProgress(
+                                    vm,
+                                    "live-migrating to server %s"
+                                            .formatted(s.secondary().server())));
+            case Syncing s when isOn(s.secondary(), server) ->
+                    Optional.of(inProgress(vm, "stopping its secondary on this server"));
+            case Lockstep s when isOn(s.primary(), server) ->
+                    Optional.of(
+                            whileInLockstep(
+                                    s,
+                                    s.secondary().server(),
+                                    "switching over to server " + s.secondary().server(),
+                                    view));
+            case Lockstep s when isOn(s.secondary(), server) ->
+                    Optional.of(
+                            whileInLockstep(
+                                    s,
+                                    s.primary().server(),
+                                    "stopping its secondary on this server",
+                                    view));
+            case GoingSolo s when isOn(s.winner(), server) ->
+                    Optional.of(inProgress(vm, "recovering from the loss of its other server"));
+            case Starting s when isOn(s.runRight(), server) -> Optional.of(inProgress(vm, "starting up"));
+            case Stopping s when isOn(s.runRight(), server) ->
+                    Optional.of(
+                            inProgress(
+                                    vm,
+                                    s.vm().shouldRun()
+                                            ? "shutting down to restart on another server"
+                                            : "shutting down"));
+            case BackingOff s when isOn(s.lastRunRight(), server) ->
+                    Optional.of(inProgress(vm, "failed, waiting to retry"));
+            case FailingOver s when isOn(s.lostReplica(), server) ->
+                    Optional.of(inProgress(vm, "failing over because this server is down"));
+            case Stopped _,
+                    Waiting _,
+                    Placing _,
+                    Starting _,
+                    Running _,
+                    Pairing _,
+                    Syncing _,
+                    Lockstep _,
+                    GoingSolo _,
+                    Stopping _,
+                    FailingOver _,
+                    BackingOff _ ->
+                    state.vm().terminatingReplicas().stream().anyMatch(runRight -> isOn(runRight, server))
+                            ? Optional.of(
+                                    inProgress(vm, "stopping its previous instance on this server"))
+                            : afterLeaving(server, state, view);
+        };
+    }
+
+    private static VmEvacuationStatus whileSyncingMirror(
+            Vm vm, RunRight runRight, ServerName to, Maintenance maintenance, ClusterView view) {
+        if (vm.needsLockstep()) {
+            return blocked(
+                    runRight.vm(),
+                    "migration requires a secondary, and no other server can host one right now. Stop the VM, or free up capacity for its secondary");
+        }
+        return maintenance.restartVms()
+                ? inProgress(
+                        runRight.vm(),
+                        "will restart on server %s once its disks are synced".formatted(to))
+                : blockedUntilRestart(vm, runRight, view);
+    }
+
+    private static VmEvacuationStatus blockedUntilRestart(Vm vm, RunRight runRight, ClusterView view) {
+        return blocked(
+                runRight.vm(),
+                "%s. Stop the VM, or restart it on another server: belay server maintenance %s --restart-vms"
+                        .formatted(migrationObstacle(vm, runRight, view), runRight.server()));
+    }
+
+    private static String migrationObstacle(Vm vm, RunRight runRight, ClusterView view) {
+        var refusals =
+                PairEligibility.refusals(
+                        vm,
+                        PairPurpose.MIGRATION,
+                        view,
+                        runRight,
+                        ServerEligibility.reportedRefusals(vm.secondarySearch().refusals()));
+        return refusals.isEmpty()
+                ? "live migration failed repeatedly (see belay events)"
+                : "no other server can accept a live migration: " + FailoverCoverage.joinRefusals(refusals);
+    }
+
+    /** A VM that has left the server counts as evacuated only once it runs elsewhere. */
+    private static Optional<VmEvacuationStatus> afterLeaving(ServerName server, Present state, ClusterView view) {
+        boolean hasLeft =
+                state.vm().shouldRun()
+                        && state.vm().failover().filter(failover -> failover.from().equals(server)).isPresent();
+        if (!hasLeft) {
+            return Optional.empty();
+        }
+        var vm = state.vm().spec().name();
+        return switch (state) {
+            case Placing s ->
+                    Optional.of(
+                            inProgress(
+                                    vm,
+                                    "stopped here, reserving memory on server %s"
+                                            .formatted(s.candidate())));
+            case Starting s -> Optional.of(inProgress(vm, "starting on server " + s.runRight().server()));
+            case FailingOver s ->
+                    Optional.of(
+                            inProgress(
+                                    vm,
+                                    "failing over because its new server, %s, is down"
+                                            .formatted(s.lostReplica().server())));
+            case BackingOff s when s.vm().failures() <= VmRecovery.MAX_FAILURES_PER_SERVER ->
+                    Optional.of(
+                            inProgress(
+                                    vm,
+                                    "failed on server %s, waiting to retry"
+                                            .formatted(s.lastRunRight().server())));
+            case BackingOff _ ->
+                    Optional.of(
+                            blocked(vm, "not running on any server. " + VmExplanation.of(state, view)));
+            case Waiting s when s.refusals().isEmpty() ->
+                    Optional.of(inProgress(vm, "stopped here, looking for another server"));
+            case Waiting s -> Optional.of(blocked(vm, describeNoTarget(server, s)));
+            case Stopped _, Running _, Pairing _, Syncing _, Lockstep _, GoingSolo _, Stopping _ ->
+                    Optional.empty();
+        };
+    }
+
+    private static String describeNoTarget(ServerName server, Waiting state) {
+        var otherRefusals =
+                state.refusals().stream().filter(refusal -> !refusal.server().equals(server)).toList();
+        return "stopped here and still down, because %s. The VM starts as soon as a server is available. To start it here, run: belay server activate %s"
+                .formatted(
+                        otherRefusals.isEmpty()
+                                ? "there is no other server"
+                                : "no other server can host it: " + FailoverCoverage.joinRefusals(otherRefusals),
+                        server);
+    }
+
+    private static VmEvacuationStatus whileInLockstep(Lockstep state, ServerName peerServer, String activity, ClusterView view) {
+        var vm = state.vm().spec().name();
+        if (view.isInMaintenance(peerServer) && EvacuationPolicy.hasThirdServerWithCapacity(state, view)) {
+            return inProgress(
+                    vm,
+                    "its other server, %s, is also in maintenance mode, so a third server will host its secondary"
+                            .formatted(peerServer));
+        }
+        if (view.isInMaintenance(peerServer)) {
+            return blocked(
+                    vm,
+                    "its other server, %s, is also in maintenance mode, and no third server has capacity for a secondary. Stop the VM, or run: belay server activate %s"
+                            .formatted(peerServer, peerServer));
+        }
+        return inProgress(
+                vm,
+                ServerEligibility.unavailabilityReason(peerServer, view).isEmpty()
+                        ? activity
+                        : "its other server, %s, is not responding".formatted(peerServer));
+    }
+
+    private static VmEvacuationStatus whileRunning(Running state, Maintenance maintenance, ClusterView view) {
+        var spec = state.vm().spec();
+        var vm = spec.name();
+        if (state.vm().diskLender().isPresent()) {
+            return inProgress(vm, VmExplanation.of(state, view));
+        }
+        if (state.vm().needsLockstep()) {
+            return whileWithoutSecondary(state, view);
+        }
+        if (spec.isPinned()) {
+            return blocked(vm, "pinned to this server by a local disk. Stop the VM");
+        }
+        if (EvacuationPolicy.isReadyToMigrate(state.vm(), state.runRight(), view)) {
+            return inProgress(vm, "waiting for live migration to another server");
+        }
+        if (state.vm().isUpToDateOnlyOn(state.runRight().server())) {
+            return whileUnmirrored(state, maintenance, view);
+        }
+        if (EvacuationPolicy.findRestartTarget(state.vm(), state.runRight(), view).isEmpty()) {
+            return blocked(
+                    vm,
+                    "%s. Stop the VM, or free up capacity on another server"
+                            .formatted(restartObstacle(state, view)));
+        }
+        return maintenance.restartVms()
+                ? inProgress(vm, "restarting on another server")
+                : blockedUntilRestart(state.vm(), state.runRight(), view);
+    }
+
+    private static VmEvacuationStatus whileUnmirrored(Running state, Maintenance maintenance, ClusterView view) {
+        var vm = state.vm().spec().name();
+        var reason = "only this server has its disks. ";
+        boolean willBeMirrored = maintenance.restartVms() && state.vm().needsMirror() && canStillFindSecondServer(state, view);
+        return willBeMirrored || isOldReplicaTerminating(state, view)
+                ? inProgress(vm, reason + FailoverCoverage.describeMissingSecondServer(state.vm(), view))
+                : blocked(
+                        vm,
+                        "only this server has its disks, and %s. Stop the VM, or make another server available so that it can be live-migrated"
+                                .formatted(migrationObstacle(state.vm(), state.runRight(), view)));
+    }
+
+    /**
+     * A VM that needs lockstep can migrate only by switching over to a secondary on another server.
+     */
+    private static VmEvacuationStatus whileWithoutSecondary(Running state, ClusterView view) {
+        var vm = state.vm().spec().name();
+        var reason =
+                "migration requires a secondary on another server. " + FailoverCoverage.describeMissingSecondServer(state.vm(), view);
+        return canStillFindSecondServer(state, view)
+                ? inProgress(vm, reason)
+                : blocked(
+                        vm,
+                        reason
+                                + " Stop the VM, or free up capacity for its secondary. --restart-vms does not apply to this VM");
+    }
+
+    private static boolean canStillFindSecondServer(Running state, ClusterView view) {
+        var refusals = state.vm().secondarySearch().refusals();
+        // A retry can help if a server itself refused. If the servers were ruled out based on the
+        // cluster view, a retry gives the same result.
+        boolean canRetrySucceed =
+                refusals.isEmpty()
+                        || isOldReplicaTerminating(state, view)
+                        || (state.vm().secondarySearch().failures() > 0
+                                && !ServerEligibility.reportedRefusals(refusals).isEmpty());
+        return canRetrySucceed && view.servers().size() > 1;
+    }
+
+    /**
+     * Returns whether an earlier process of the VM is still terminating. Its server is then
+     * unavailable to the VM, but only briefly.
+     */
+    private static boolean isOldReplicaTerminating(Running state, ClusterView view) {
+        return state.vm().terminatingReplicas().stream()
+                .anyMatch(runRight -> ServerEligibility.unavailabilityReason(runRight.server(), view).isEmpty());
+    }
+
+    private static String restartObstacle(Running state, ClusterView view) {
+        var disarmPeriod = view.disarmPeriod();
+        if (disarmPeriod.isPresent()) {
+            return disarmPeriod.get().describe();
+        }
+        var refusals =
+                view.servers().stream()
+                        .filter(server -> !isOn(state.runRight(), server.name()))
+                        .flatMap(server ->
+                                ServerEligibility.refusal(
+                                        state.vm(), state.vm().spec().memoryMiB(), server, List.of())
+                                        .stream())
+                        .toList();
+        return refusals.isEmpty()
+                ? "other VMs are already waiting for the free memory on the other servers"
+                : "no other server can host it: " + FailoverCoverage.joinRefusals(refusals);
+    }
+
+    private static boolean isOn(RunRight runRight, ServerName server) {
+        return runRight.server().equals(server);
+    }
+
+    private static VmEvacuationStatus inProgress(VmName vm, String reason) {
+        return new VmEvacuationStatus(vm, true, reason);
+    }
+
+    private static VmEvacuationStatus blocked(VmName vm, String reason) {
+        return new VmEvacuationStatus(vm, false, reason);
+    }
+}

@@ -1,0 +1,476 @@
+package dev.belay.decision.vm.explanation;
+
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.server.ServerExplanation;
+import dev.belay.decision.vm.placement.DiskJobConflicts;
+import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.UnreachablePairs;
+import dev.belay.decision.vm.placement.StartOrder;
+import dev.belay.decision.vm.placement.StartReadiness;
+import dev.belay.decision.vm.lifecycle.VmLevels;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.Vm.Problem;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Absent;
+import dev.belay.decision.vm.state.VmState.BackingOff;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.FailingOver;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Placing;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Starting;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Builds the user-facing description of a VM's state, including its cause and what the operator can
+ * do.
+ */
+public final class VmExplanation {
+    private VmExplanation() {}
+
+    /** How well the VM is protected against the next failure, relative to its configured level. */
+    public enum Protection {
+        /** The VM is syncing to a second server. */
+        SYNCING,
+        /** The VM is not running, or is starting, stopping or failing over. */
+        UNPROTECTED,
+        /** The VM is protected against the failures that its level covers. */
+        PROTECTED,
+        /** The VM is running, but has a problem or is not protected against the next failure. */
+        DEGRADED
+    }
+
+    /** Returns the state's name as the API and the CLI show it. */
+    public static String name(VmState state) {
+        return switch (state) {
+            case Absent _ -> "Absent";
+            case Stopped _ -> "Stopped";
+            case Waiting _ -> "Waiting";
+            case Placing _, Starting _ -> "Starting";
+            case Running _, Pairing _ -> "Running";
+            case Syncing _ -> "Raising";
+            case Lockstep _ -> "Lockstep";
+            case GoingSolo _ -> "GoingSolo";
+            case Stopping _ -> "Stopping";
+            case FailingOver _ -> "FailingOver";
+            case BackingOff _ -> "BackingOff";
+        };
+    }
+
+    /**
+     * Returns the VM's protection status. A VM with a problem is degraded even if another server
+     * could take over.
+     */
+    public static Protection protection(VmState state, ClusterView view) {
+        var protection = failoverProtection(state, view);
+        boolean isUnreachableForClients =
+                state instanceof Present s && VmLevels.ipv6OnlyWarning(s.vm().spec()).isPresent();
+        return protection == Protection.PROTECTED && (isUnreachableForClients || !describeProblem(state).isEmpty())
+                ? Protection.DEGRADED
+                : protection;
+    }
+
+    private static Protection failoverProtection(VmState state, ClusterView view) {
+        return switch (state) {
+            case Running running when running.vm().needsLockstep() || running.vm().isGrowing() ->
+                    Protection.DEGRADED;
+            case Lockstep s ->
+                    s.vm().isGrowing()
+                                    || isStatusStale(s, view)
+                                    || FailoverCoverage.wouldLoseQuorum(s.primary(), view)
+                                    || FailoverCoverage.wouldLoseQuorum(s.secondary(), view)
+                            ? Protection.DEGRADED
+                            : Protection.PROTECTED;
+            case Pairing _, GoingSolo _ -> Protection.DEGRADED;
+            case Syncing _ -> Protection.SYNCING;
+            case Running running when running.vm().diskLender().isPresent() -> Protection.DEGRADED;
+            case Running running ->
+                    !isStatusStale(running, view)
+                                    && FailoverCoverage.hasFailoverTarget(running, running.runRight(), view)
+                                    && view.disarmPeriod().isEmpty()
+                                    && !FailoverCoverage.wouldLoseQuorum(running.runRight(), view)
+                            ? Protection.PROTECTED
+                            : Protection.DEGRADED;
+            case Absent _,
+                    Stopped _,
+                    Waiting _,
+                    Placing _,
+                    Starting _,
+                    Stopping _,
+                    FailingOver _,
+                    BackingOff _ ->
+                    Protection.UNPROTECTED;
+        };
+    }
+
+    /**
+     * Returns whether the VM is recorded as running on a server that is unresponsive or has
+     * restarted.
+     */
+    public static boolean isStatusStale(VmState state, ClusterView view) {
+        return switch (state) {
+            case Running s -> !FailoverCoverage.isStatusCurrent(s.runRight(), view);
+            case Pairing s -> !FailoverCoverage.isStatusCurrent(s.runRight(), view);
+            case Syncing s -> !FailoverCoverage.isStatusCurrent(s.primary(), view);
+            case Lockstep s ->
+                    !(FailoverCoverage.isStatusCurrent(s.primary(), view) && FailoverCoverage.isStatusCurrent(s.secondary(), view));
+            default -> false;
+        };
+    }
+
+    public static String of(VmState state, ClusterView view) {
+        var text =
+                describeProblem(state)
+                        + describeState(state, view)
+                        + describeUnhealthyServer(state, view)
+                        + describeDeferredChange(state, view)
+                        + describeLastFailure(state);
+        return state instanceof Present s
+                ? VmLevels.ipv6OnlyWarning(s.vm().spec())
+                        .or(() -> VmLevels.untestedWarning(s.vm().spec()))
+                        .or(() -> StartReadiness.notice(s.vm().spec(), view).map(notice -> notice + "."))
+                        .map(note -> text.endsWith(".") ? text + " " + note : note + " " + text)
+                        .orElse(text)
+                : text;
+    }
+
+    private static String describeDeferredChange(VmState state, ClusterView view) {
+        return state instanceof Present s
+                ? DiskJobConflicts.describeBlockingJobs(s, view)
+                        .map(jobs ->
+                                " The %s is waiting for %s, which belay tasks can cancel."
+                                        .formatted(
+                                                DiskJobConflicts.plannedChange(s, view)
+                                                        .orElse("evacuation"),
+                                                jobs))
+                        .orElse("")
+                : "";
+    }
+
+    private static String describeLastFailure(VmState state) {
+        return state instanceof Waiting || state instanceof Placing
+                ? ((Present) state)
+                        .vm()
+                        .problem()
+                        .filter(_ -> ((Present) state).vm().failures() > 0)
+                        .map(problem ->
+                                " Last failure: " + FailoverCoverage.stripTrailingPeriod(problem.description()) + ".")
+                        .orElse("")
+                : "";
+    }
+
+    private static String describeUnhealthyServer(VmState state, ClusterView view) {
+        if (!(state instanceof Running s) || view.isInMaintenance(s.runRight().server())) {
+            return "";
+        }
+        return view.worstUnhealthyComponent(s.runRight().server(), s.vm().spec())
+                .map(component ->
+                        " On the VM's server, %s. %s"
+                                .formatted(ServerExplanation.unhealthyReason(component), describeEvacuationPlan(s, view)))
+                .orElse("");
+    }
+
+    private static String describeEvacuationPlan(Running state, ClusterView view) {
+        if (!EvacuationPolicy.shouldLeave(state.vm(), state.runRight().server(), view)) {
+            return "The VM stays there, because its mirror covers this failure.";
+        }
+        return EvacuationPolicy.isReadyToMigrate(state.vm(), state.runRight(), view)
+                ? "The VM will be live-migrated to another server."
+                : "The VM stays there, because no healthier server can accept a live migration.";
+    }
+
+    /** Returns text to append to the server's name, such as ", which is being evacuated". */
+    private static String departureSuffix(Present state, RunRight runRight, ClusterView view) {
+        if (state.vm().shouldMigrateFrom(runRight.server())) {
+            return ", with a migration requested to server " + state.vm().migrationTarget().orElseThrow();
+        }
+        return view.isInMaintenance(runRight.server())
+                ? ", which is being evacuated"
+                : view.worstUnhealthyComponent(runRight.server(), state.vm().spec())
+                        .map(component -> ", where " + ServerExplanation.unhealthyReason(component))
+                        .orElse("");
+    }
+
+    private static String describeState(VmState state, ClusterView view) {
+        return switch (state) {
+            case Absent _ -> "No such VM.";
+            case Stopped s ->
+                    "Stopped%s. Start it with: belay vm start %s"
+                            .formatted(stopReasonSuffix(s.vm()), name(s));
+            case Waiting s -> describeWaiting(s, view);
+            case Placing s -> "Reserving memory on server " + s.candidate() + ".";
+            case Starting s -> describeStarting(s, view);
+            case Running s -> describeRunning(s, view);
+            case Pairing s when s.purpose() == PairPurpose.MIGRATION ->
+                    "Running on server %s%s. Reserving memory on server %s."
+                            .formatted(s.runRight().server(), departureSuffix(s, s.runRight(), view), s.candidate());
+            case Pairing s -> pairingTemplate(s.purpose()).formatted(s.runRight().server(), s.candidate());
+            case Syncing s when s.vm().diskLender().isPresent() ->
+                    "Running on server %s without its local disk copy. Live-migrating to server %s, which has its disks: %d%%.%s"
+                            .formatted(
+                                    s.primary().server(),
+                                    s.secondary().server(),
+                                    s.percent(),
+                                    describeRemainingTime(s, view));
+            case Syncing s when s.purpose() == PairPurpose.MIGRATION ->
+                    "Running on server %s%s. Live-migrating to server %s: %d%%.%s"
+                            .formatted(
+                                    s.primary().server(),
+                                    departureSuffix(s, s.primary(), view),
+                                    s.secondary().server(),
+                                    s.percent(),
+                                    describeRemainingTime(s, view));
+            case Syncing s ->
+                    "Running on server %s. Server %s is %s: %d%%.%s"
+                            .formatted(
+                                    s.primary().server(),
+                                    s.secondary().server(),
+                                    describeStage(s.stage()),
+                                    s.percent(),
+                                    describeRemainingTime(s, view));
+            case Lockstep s when UnreachablePairs.isUnreachable(s, view) ->
+                    "Last seen running in lockstep on servers %s and %s, but neither is responding. %s"
+                            .formatted(
+                                    s.primary().server(),
+                                    s.secondary().server(),
+                                    ServerExplanation.unreachablePairMessage());
+            case Lockstep s when isStatusStale(s, view) ->
+                    "Last seen running in lockstep on servers %s and %s. Not protected, because %s."
+                            .formatted(
+                                    s.primary().server(),
+                                    s.secondary().server(),
+                                    Stream.of(s.primary(), s.secondary())
+                                            .flatMap(member ->
+                                                    FailoverCoverage.staleReason(member, view).stream()
+                                                            .map(reason -> member.server() + " " + reason))
+                                            .collect(Collectors.joining(", ")));
+            case Lockstep s ->
+                    "Running in lockstep on servers %s and %s. If either fails, the other continues without a reboot.%s%s"
+                            .formatted(
+                                    s.primary().server(),
+                                    s.secondary().server(),
+                                    FailoverCoverage.quorumWarning(view, s.primary(), s.secondary()),
+                                    s.vm().spec().guestAgent()
+                                            ? ""
+                                            : " Lockstep makes the guest clock fall behind, so run NTP in the guest.");
+            case GoingSolo s ->
+                    "Continuing on server %s alone. Stopping the instance on server %s."
+                            .formatted(s.winner().server(), s.loser().server());
+            case Stopping s ->
+                    s.kill()
+                            ? "Force-stopping on server " + s.runRight().server() + "."
+                            : "Shutting down on server %s. The VM is killed if this takes longer than %d s. To kill it now: belay vm %s %s --kill"
+                                    .formatted(
+                                            s.runRight().server(),
+                                            s.vm().spec().shutdown().seconds(),
+                                            s.vm().shouldRun() ? "reboot" : "stop",
+                                            name(s));
+            case FailingOver s when !s.vm().shouldRun() ->
+                    "Server %s is down. The VM will not restart, and will %s once fencing is confirmed."
+                            .formatted(
+                                    s.lostReplica().server(),
+                                    s.vm().deleting() ? "be deleted" : "be marked as stopped");
+            case FailingOver s when isPeerServerLost(s, view) ->
+                    "Servers %s and %s are unreachable, but may still be running the VM in lockstep. It will restart when either server returns. If you are certain that one is powered off, confirm it (if you are wrong, the VM may run twice): belay server confirm-off <server> --yes-i-checked"
+                            .formatted(s.lostReplica().server(), s.vm().terminatingReplicas().getLast().server());
+            case FailingOver s when s.vm().isUpToDateOnlyOn(s.lostReplica().server()) ->
+                    "Server %s is down, and no other server has up-to-date disks. The VM will start when the server returns."
+                            .formatted(s.lostReplica().server());
+            case FailingOver s ->
+                    "Server %s is down. The VM will restart on another server once fencing is confirmed."
+                            .formatted(s.lostReplica().server());
+            case BackingOff s when !s.vm().shouldRun() -> "The VM failed and will not be restarted.";
+            case BackingOff s ->
+                    "Failed %s. %s Restarting after a delay of %d s."
+                            .formatted(
+                                    s.vm().failures() < 2
+                                            ? "on server " + s.lastRunRight().server()
+                                            : "%d times in a row, most recently on server %s"
+                                                    .formatted(
+                                                            s.vm().failures(), s.lastRunRight().server()),
+                                    s.vm().problem()
+                                            .map(problem ->
+                                                    "Cause: "
+                                                            + FailoverCoverage.stripTrailingPeriod(problem.description())
+                                                            + ".")
+                                            .orElse(
+                                                    "For the cause, see belay events "
+                                                            + name((Present) s)
+                                                            + "."),
+                                    s.delay().toSeconds());
+        };
+    }
+
+    private static String describeRemainingTime(Syncing state, ClusterView view) {
+        return view.estimates()
+                .describeRemaining(
+                        state.vm().spec().name(),
+                        state.purpose() == PairPurpose.MIGRATION
+                                ? "the migration completes"
+                                : "the VM is protected");
+    }
+
+    private static String describeStarting(Starting state, ClusterView view) {
+        var queuePosition = view.estimates().queuePositions().get(state.vm().spec().name());
+        return queuePosition == null
+                ? "Starting on server " + state.runRight().server() + "."
+                : "Queued to start on server %s (position %d). Higher-priority VMs start first."
+                        .formatted(state.runRight().server(), queuePosition);
+    }
+
+    private static boolean isPeerServerLost(FailingOver state, ClusterView view) {
+        return !state.vm().terminatingReplicas().isEmpty()
+                && view.server(state.vm().terminatingReplicas().getLast().server())
+                        .filter(ClusterView.ServerView::live)
+                        .isEmpty();
+    }
+
+    private static String describeRunning(Running state, ClusterView view) {
+        var server = state.runRight().server();
+        var staleReason = FailoverCoverage.staleReason(state.runRight(), view);
+        if (staleReason.isEmpty() && state.vm().isGrowing() && state.vm().diskLender().isEmpty()) {
+            return "Running on server %s. Resizing its disks, which are resynced afterward."
+                    .formatted(server);
+        }
+        if (staleReason.isEmpty() && state.vm().diskLender().isPresent()) {
+            return describeBorrowing(server, state.vm().diskLender().get().server(), state.vm().secondarySearch().refusals());
+        }
+        if (staleReason.isEmpty() && state.vm().needsLockstep()) {
+            return "Running on server "
+                    + server
+                    + " without a secondary. "
+                    + FailoverCoverage.describeMissingSecondServer(state.vm(), view)
+                    + state.vm().mirror()
+                            .map(mirror ->
+                                    " In the meantime, its disks are mirrored to server %s."
+                                            .formatted(mirror.server()))
+                            .orElse("");
+        }
+        if (staleReason.isEmpty() && state.vm().mirror().isPresent()) {
+            return "Running on server %s, with disks mirrored to server %s.%s"
+                    .formatted(
+                            server,
+                            state.vm().mirror().get().server(),
+                            FailoverCoverage.hasFailoverTarget(state, state.runRight(), view)
+                                    ? " If its server fails, the VM restarts from the mirror."
+                                            + FailoverCoverage.disarmedWarning(view)
+                                            + FailoverCoverage.quorumWarning(view, state.runRight())
+                                    : " Not protected, because the VM could not restart from the mirror right now. "
+                                            + FailoverCoverage.describeMirrorObstacle(state, view));
+        }
+        if (staleReason.isEmpty()) {
+            return "Running on server "
+                    + server
+                    + "."
+                    + view.server(server)
+                            .filter(ClusterView.ServerView::quarantined)
+                            .map(_ ->
+                                    " That server is quarantined after repeated failures, and only accepts VMs that no other server can host.")
+                            .orElse("")
+                    + (FailoverCoverage.hasFailoverTarget(state, state.runRight(), view)
+                            ? FailoverCoverage.disarmedWarning(view) + FailoverCoverage.quorumWarning(view, state.runRight())
+                            : " " + FailoverCoverage.describeMissingTarget(state, server, view));
+        }
+        return "Last seen running on server %s, which %s.%s"
+                .formatted(server, staleReason.get(), describeNextStep(state, server, view));
+    }
+
+    /** Describes what will happen next if the VM's server is unresponsive or has restarted. */
+    private static String describeNextStep(Running state, ServerName server, ClusterView view) {
+        var serverView = view.server(server);
+        if (serverView.filter(ClusterView.ServerView::acceptsWork).isPresent()) {
+            return " The VM will start again once that is confirmed.";
+        }
+        if (serverView.filter(ClusterView.ServerView::fencingSuspended).isPresent()) {
+            return " " + ServerExplanation.fencingSuspendedMessage(server) + ".";
+        }
+        if (view.disarmPeriod().isPresent()) {
+            return FailoverCoverage.disarmedWarning(view);
+        }
+        return state.vm().isUpToDateOnlyOn(server)
+                ? " No other server has up-to-date disks, so the VM must wait for this one."
+                : " If the server remains unreachable from all nodes, it will be fenced and the VM will fail over.";
+    }
+
+    private static String describeBorrowing(ServerName server, ServerName lender, List<PlacementRefusal> refusals) {
+        return "Running on server %s without its local disk copy, using the mirror on server %s. The VM will be live-migrated there %s."
+                .formatted(
+                        server,
+                        lender,
+                        refusals.isEmpty()
+                                ? "shortly"
+                                : "as soon as possible. Currently blocked by "
+                                        + FailoverCoverage.joinRefusals(refusals));
+    }
+
+    private static String pairingTemplate(PairPurpose purpose) {
+        return switch (purpose) {
+            case MIRROR -> "Running on server %s without a mirror. Setting one up on server %s.";
+            case LOCKSTEP ->
+                    "Running on server %s without a secondary. Reserving memory for one on server %s.";
+            case MIGRATION -> "Running on server %s. Reserving memory on server %s.";
+        };
+    }
+
+    private static String describeStage(SyncStage stage) {
+        return switch (stage) {
+            case DISKS, MIRROR -> "syncing disks";
+            case MEMORY -> "syncing memory";
+            case LOCKSTEP -> "entering lockstep";
+            case MIGRATION -> "receiving the VM";
+        };
+    }
+
+    private static String describeWaiting(Waiting state, ClusterView view) {
+        var dependencies = StartOrder.pendingDependencies(state.vm().spec(), view);
+        if (!dependencies.isEmpty() && state.refusals().isEmpty()) {
+            return "Waiting up to %d s for the VMs that start before it."
+                    .formatted(StartOrder.DEPENDENCY_TIMEOUT.toSeconds());
+        }
+        if (state.refusals().isEmpty()) {
+            return view.servers().isEmpty()
+                    ? "Waiting for the first server to join the cluster."
+                    : "Waiting for an available server.";
+        }
+        return "No server can host the VM: "
+                + FailoverCoverage.joinRefusals(state.refusals())
+                + ". The VM starts as soon as a server is available.";
+    }
+
+    private static String name(Present state) {
+        return state.vm().spec().name().value();
+    }
+
+    private static String describeProblem(VmState state) {
+        return state instanceof Present s && !RunRights.isDownOrFailingOver(s)
+                ? s.vm().problem()
+                        .map(problem -> "Since %s: %s. ".formatted(formatStartTime(problem), problem.description()))
+                        .orElse("")
+                : "";
+    }
+
+    private static String stopReasonSuffix(Vm vm) {
+        return vm.problem()
+                .map(problem -> " at %s: %s".formatted(formatStartTime(problem), problem.description()))
+                .orElse(" as requested");
+    }
+
+    private static String formatStartTime(Problem problem) {
+        return problem.since().truncatedTo(ChronoUnit.SECONDS).toString();
+    }
+}

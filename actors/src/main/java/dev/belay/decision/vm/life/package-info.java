@@ -1,7 +1,0 @@
-/**
- * A VM's lifecycle: the decision for each input, and the actions that are pending in each state.
- */
-@NullMarked
-package dev.belay.decision.vm.life;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,79 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.VmSpec;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.IntStream;
+
+/**
+ * Grows mirrored disks while the VM runs. The new size is stored first, so that any later start
+ * applies it. The VM then drops the disk copy on its second server, grows its local disks and syncs
+ * a new copy (safety.md 30).
+ */
+public final class DiskGrowth {
+    private DiskGrowth() {}
+
+    public static boolean isGrowth(VmSpec current, VmSpec requested) {
+        return !current.disks().equals(requested.disks()) && isSameOrLarger(current, requested);
+    }
+
+    /** Returns why the disks cannot grow now. Growing them requires dropping the second copy. */
+    static Optional<String> rejectionReason(VmState.Present state, ClusterView view) {
+        if (state instanceof VmState.Syncing) {
+            return Optional.of("it is syncing or migrating");
+        }
+        if (view.disarmPeriod().isPresent()) {
+            return Optional.of("the cluster is disarmed, because they could not resync");
+        }
+        boolean isStorageFailing =
+                state.vm().diskLender().isPresent()
+                        || RunRights.current(state)
+                                .flatMap(runRight -> EvacuationPolicy.unhealthyDisk(runRight.server(), view))
+                                .isPresent();
+        return Optional.of("its server's storage is failing or full").filter(_ -> isStorageFailing);
+    }
+
+    /**
+     * Returns whether the disks are unchanged, apart from size increases that can be applied while
+     * the VM runs.
+     */
+    static boolean isSameOrLarger(VmSpec current, VmSpec requested) {
+        return current.disks().size() == requested.disks().size()
+                && IntStream.range(0, current.disks().size())
+                        .allMatch(i -> isSameOrLarger(current.disks().get(i), requested.disks().get(i)));
+    }
+
+    private static boolean isSameOrLarger(DiskSpec current, DiskSpec requested) {
+        return current.equals(requested)
+                || (current.kind() == DiskKind.MIRRORED
+                        && !current.isInternal()
+                        && !current.fastPath()
+                        && requested.sizeMiB() > current.sizeMiB()
+                        && current.withSizeMiB(requested.sizeMiB()).equals(requested));
+    }
+
+    static List<VmAction> pendingActions(VmState.Running state) {
+        return state.vm().isGrowing() && state.vm().mirror().isEmpty()
+                ? List.of(new VmAction.GrowDisks(state.runRight(), state.vm().spec().disks()))
+                : List.of();
+    }
+
+    static Decision<VmEvent, VmAction> onDisksGrown(
+            VmState.Running state, VmDecisionContext context, VmInput.DisksGrown report) {
+        return pendingActions(state).contains(new VmAction.GrowDisks(report.runRight(), report.disks()))
+                ? SecondServerSearch.advance(
+                                new VmDecisionBuilder(context, state).add(new VmEvent.DiskGrowthEnded(context.at())))
+                        .build()
+                : VmDecisionBuilder.ignored("these sizes are not awaited");
+    }
+}

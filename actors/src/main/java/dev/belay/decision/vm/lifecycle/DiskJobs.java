@@ -1,0 +1,52 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.DiskJob;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.vm.placement.DiskJobConflicts;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import java.util.List;
+
+/**
+ * Tracks running disk jobs, such as backups, because planned changes must wait for them (see {@link
+ * DiskJobConflicts}). A job is recorded only after it has begun, and its server is polled until the
+ * job ends. A crashed job therefore cannot block a VM permanently.
+ */
+final class DiskJobs {
+    private DiskJobs() {}
+
+    static Decision<VmEvent, VmAction> begin(VmState.Present state, VmDecisionContext context, DiskJob job) {
+        if (state.vm().jobs().contains(job) || !RunRights.isInService(state, job.replica())) {
+            return VmDecisionBuilder.ignored("the job is known, or its disk copy is gone");
+        }
+        return new VmDecisionBuilder(context, state).add(new VmEvent.DiskJobBegan(context.at(), job)).build();
+    }
+
+    static Decision<VmEvent, VmAction> end(VmState.Present state, VmDecisionContext context, DiskJob job) {
+        return state.vm().jobs().contains(job)
+                ? new VmDecisionBuilder(context, state).add(new VmEvent.DiskJobEnded(context.at(), job)).build()
+                : VmDecisionBuilder.ignored("no such job");
+    }
+
+    static List<VmAction> pendingActions(Vm vm) {
+        return vm.jobs().stream().<VmAction>map(VmAction.CheckDiskJob::new).toList();
+    }
+
+    static boolean mustDeferChanges(VmDecisionBuilder builder) {
+        return DiskJobConflicts.mustDeferChanges(builder.state(), builder.context().view());
+    }
+
+    /**
+     * Returns whether a stop request was accepted but has not been carried out yet. The {@code
+     * Lockstep} state is excluded, because {@link VmSolo} carries out deferred stops in that state.
+     */
+    static boolean isStopDeferred(VmState.Present state) {
+        return !state.vm().shouldRun()
+                && (state instanceof VmState.Running
+                        || state instanceof VmState.Pairing
+                        || state instanceof VmState.Syncing);
+    }
+}

@@ -1,0 +1,57 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.DiskChange;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import java.util.Optional;
+
+/**
+ * Restores the disks that a stopped VM had before it was reverted to a backup or snapshot
+ * (safety.md 29).
+ */
+final class RevertUndo {
+    private RevertUndo() {}
+
+    static Decision<VmEvent, VmAction> decide(
+            VmState.Present state, VmDecisionBuilder builder, VmInput.UndoRevert undo) {
+        var vm = state.vm();
+        var name = vm.spec().name();
+        if (!(state instanceof VmState.Stopped)) {
+            return conflict(
+                    "VM '%1$s' must be stopped first: belay vm stop %1$s --wait".formatted(name));
+        }
+        if (vm.deleting()
+                || !vm.spec().equals(undo.baseSpec())
+                || !vm.diskHistory().orphanedDisks().contains(undo.disks())) {
+            return conflict(
+                    "VM '%s' was just changed or deleted by someone else. Review it and try again"
+                            .formatted(name));
+        }
+        if (vm.spec().isPinned()) {
+            return conflict("VM '%s' has a local disk. Detach it first".formatted(name));
+        }
+        var levelRejection = VmLevels.validate(undo.spec(), undo.spec().level());
+        if (levelRejection.isPresent()) {
+            return levelRejection.get();
+        }
+        var at = builder.context().at();
+        builder.add(new VmEvent.RevertRequested(at, undo.spec(), false))
+                .add(new VmEvent.VmReverted(at));
+        return DiskChange.validate(
+                        DiskChange.withDisksOf(builder.vm(), undo.disks(), Optional.empty()),
+                        undo.spec())
+                .map(RevertUndo::conflict)
+                .orElseGet(() ->
+                        builder.add(new VmEvent.DisksInherited(at, undo.disks(), Optional.empty()))
+                                .build());
+    }
+
+    private static Decision<VmEvent, VmAction> conflict(String message) {
+        return new Rejected<>(Reason.CONFLICT, message);
+    }
+}

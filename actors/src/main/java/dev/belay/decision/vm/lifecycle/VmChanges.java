@@ -1,0 +1,241 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.placement.DiskJobConflicts;
+import dev.belay.decision.vm.state.DiskChange;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.spec.BootOrder;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.VmSpec;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Handles a request to change an existing VM's spec. Settings that are visible to the guest cannot
+ * change while the VM is running or starting. The exceptions are ISOs and the sizes of mirrored
+ * disks.
+ */
+final class VmChanges {
+    private VmChanges() {}
+
+    static Decision<VmEvent, VmAction> change(Present state, VmDecisionBuilder builder, VmInput.ChangeSpec change) {
+        var vm = state.vm();
+        var requested = change.spec();
+        if (vm.deleting()) {
+            return conflict("VM '%s' is being deleted".formatted(requested.name()));
+        }
+        if (requested.equals(vm.spec())) {
+            return VmDecisionBuilder.ignored("no change");
+        }
+        if (change.baseSpec().filter(baseSpec -> !baseSpec.equals(vm.spec())).isPresent()) {
+            return conflict(
+                    "VM '%s' was just changed by someone else. Review it and try again"
+                            .formatted(requested.name()));
+        }
+        if (bypassesLibvirt(vm.spec(), requested)) {
+            return new Rejected<>(
+                    Reason.UNSUPPORTED,
+                    "libvirt defines the hardware of VM '%1$s'. Stop the VM, edit it with virt-manager or virsh edit, then run belay vm change %1$s --from-libvirt on that server"
+                            .formatted(requested.name()));
+        }
+        var levelRejection = VmLevels.validate(requested, requested.level());
+        if (levelRejection.isPresent()) {
+            return levelRejection.get();
+        }
+        return switch (state) {
+            case Stopped _ -> changeWhileStopped(builder, requested);
+            case Waiting _ -> changeWhileStopped(builder, requested);
+            default -> changeWhileRunning(state, builder, requested);
+        };
+    }
+
+    /**
+     * Returns whether the requested spec would no longer match the domain definition of an adopted
+     * (libvirt-launched) VM.
+     */
+    private static boolean bypassesLibvirt(VmSpec current, VmSpec requested) {
+        if (current.adopted().isEmpty() || !current.adopted().equals(requested.adopted())) {
+            return current.adopted().isPresent() != requested.adopted().isPresent();
+        }
+        return !DiskGrowth.isSameOrLarger(current, requested)
+                || !withoutAddresses(current)
+                        .equals(
+                                withoutAddresses(requested)
+                                        .withManagementSettingsOf(current)
+                                        .withPlacement(current.placement())
+                                        .withShutdown(current.shutdown())
+                                        .withDisks(current.disks()));
+    }
+
+    private static VmSpec withoutAddresses(VmSpec spec) {
+        return spec.withNics(
+                spec.nics().stream().map(nic -> nic.withAddress(Optional.empty())).toList());
+    }
+
+    private static Decision<VmEvent, VmAction> changeWhileStopped(VmDecisionBuilder builder, VmSpec requested) {
+        var rejectionReason = DiskChange.validate(builder.vm(), requested);
+        if (rejectionReason.isPresent()) {
+            return new Rejected<>(Reason.UNSUPPORTED, rejectionReason.get());
+        }
+        boolean isWaiting = builder.state() instanceof Waiting;
+        builder.add(new VmEvent.SpecChanged(builder.context().at(), requested));
+        return (isWaiting ? VmPlacement.advance(builder, List.of()) : builder).build();
+    }
+
+    private static Decision<VmEvent, VmAction> changeWhileRunning(
+            Present state, VmDecisionBuilder builder, VmSpec requested) {
+        var spec = state.vm().spec();
+        var restartFields = changesRequiringRestart(spec, requested);
+        if (!restartFields.isEmpty()) {
+            return conflict(
+                    "VM '%1$s' must be stopped to change its %2$s. Run belay vm stop %1$s --wait, repeat this change, then run belay vm start %1$s"
+                            .formatted(requested.name(), String.join(", ", restartFields)));
+        }
+        if (!(state instanceof Running || state instanceof Syncing || state instanceof Lockstep)) {
+            return conflict(
+                    DiskJobConflicts.jobRejectionReason(state, builder.context().view())
+                            .orElse(
+                                    "VM '%s' is changing state. Try again in a moment"
+                                            .formatted(requested.name())));
+        }
+        boolean isGrowing = !requested.disks().equals(spec.disks());
+        var growthObstacle = DiskGrowth.rejectionReason(state, builder.context().view()).filter(_ -> isGrowing);
+        if (growthObstacle.isPresent()) {
+            return conflict(
+                    "Cannot resize the disks of VM '%s' while %s. Try again later"
+                            .formatted(requested.name(), growthObstacle.get()));
+        }
+        boolean isIsoChanged = !requested.cdroms().equals(spec.cdroms());
+        var isoRejection = isIsoChanged ? isoChangeRejection(state) : Optional.<String>empty();
+        if (isoRejection.isPresent()) {
+            return conflict(isoRejection.get().formatted(requested.name()));
+        }
+        var excludedReplica =
+                Stream.concat(RunRights.current(state).stream(), RunRights.secondary(state).stream())
+                        .filter(runRight -> !requested.placement().allows(runRight.server()))
+                        .findFirst();
+        if (excludedReplica.isPresent()) {
+            return conflict(
+                    "VM '%s' is currently on %s, which is not listed in placement.only"
+                            .formatted(requested.name(), excludedReplica.get().server()));
+        }
+        var specAtCurrentLevel = requested.atLevel(spec.level());
+        if (!specAtCurrentLevel.equals(spec)) {
+            builder.add(new VmEvent.SpecChanged(builder.context().at(), specAtCurrentLevel));
+        }
+        if (isGrowing) {
+            builder.add(new VmEvent.DiskGrowthBegan(builder.context().at()));
+        }
+        if (isIsoChanged) {
+            RunRights.current(state)
+                    .ifPresent(runRight -> builder.addAction(new VmAction.SetIsos(runRight, requested.cdroms())));
+        }
+        return requested.level() == spec.level()
+                ? builder.build()
+                : VmLevels.changeLevel((Present) builder.state(), builder, requested.level());
+    }
+
+    /**
+     * Returns an error message template if the guest exists on two servers. The two copies would
+     * read different data after an ISO change.
+     */
+    private static Optional<String> isoChangeRejection(Present state) {
+        if (state instanceof Syncing s && s.purpose() == PairPurpose.MIGRATION) {
+            return Optional.of("VM '%s' is being live-migrated. Try again in a moment");
+        }
+        boolean isLockstepPair =
+                state instanceof Lockstep
+                        || (state instanceof Syncing s && s.purpose() == PairPurpose.LOCKSTEP);
+        return isLockstepPair
+                ? Optional.of(
+                        "Cannot change an ISO while VM '%1$s' is in lockstep, because both instances would have to switch at the same instant. Run belay vm protect %1$s --level component --wait, repeat this change, then run belay vm protect %1$s --level system")
+                : Optional.empty();
+    }
+
+    /**
+     * Returns the names of the changed settings that need a restart. Such a setting is either
+     * visible to the guest or sent to the server only when the VM starts.
+     */
+    private static List<String> changesRequiringRestart(VmSpec current, VmSpec requested) {
+        var fields = new ArrayList<String>();
+        addUnlessEqual(fields, "memory", current.memoryMiB() == requested.memoryMiB());
+        addUnlessEqual(fields, "CPUs", current.cpus() == requested.cpus());
+        addUnlessEqual(
+                fields,
+                current.disks().stream().anyMatch(DiskSpec::fastPath)
+                        ? "disks (fastPath disks cannot grow online)"
+                        : "disks",
+                DiskGrowth.isSameOrLarger(current, requested));
+        addUnlessEqual(fields, "NICs", current.nics().equals(requested.nics()));
+        if (DiskGrowth.isSameOrLarger(current, requested)
+                && current.nics().equals(requested.nics())
+                && driveNames(current).equals(driveNames(requested))) {
+            addUnlessEqual(fields, "device slots", current.slots().equals(requested.slots()));
+            addUnlessEqual(fields, "boot order", BootOrder.names(current).equals(BootOrder.names(requested)));
+        }
+        addUnlessEqual(fields, "kernel", current.boot().equals(requested.boot()));
+        addUnlessEqual(fields, "shutdown timeout", current.shutdown().seconds() == requested.shutdown().seconds());
+        addUnlessEqual(fields, "latency budget", current.latencyBudgetMillis().equals(requested.latencyBudgetMillis()));
+        addUnlessEqual(fields, "guest agent", current.guestAgent() == requested.guestAgent());
+        addUnlessEqual(fields, "screen", current.hasScreen() == requested.hasScreen());
+        addUnlessEqual(fields, "vapic", current.hasVapic() == requested.hasVapic());
+        var currentHardware = current.hardware();
+        var requestedHardware = requested.hardware();
+        addUnlessEqual(fields, "CPU model", currentHardware.cpu().equals(requestedHardware.cpu()));
+        addUnlessEqual(fields, "CPU flags", currentHardware.flags().equals(requestedHardware.flags()));
+        addUnlessEqual(fields, "UUID", currentHardware.uuid().equals(requestedHardware.uuid()));
+        addUnlessEqual(fields, "random number device", currentHardware.hasRng() == requestedHardware.hasRng());
+        addUnlessEqual(fields, "TPM", currentHardware.hasTpm() == requestedHardware.hasTpm());
+        addUnlessEqual(fields, "generation ID", currentHardware.generationId().equals(requestedHardware.generationId()));
+        addUnlessEqual(fields, "time zone", currentHardware.timeZone().equals(requestedHardware.timeZone()));
+        addUnlessEqual(fields, "libvirt definition", current.adopted().equals(requested.adopted()));
+        addUnlessEqual(fields, "system", current.guestOs() == requested.guestOs());
+        addUnlessEqual(fields, "CD drives", driveNames(current).equals(driveNames(requested)));
+        addUnlessEqual(fields, "firmware", current.firmware() == requested.firmware());
+        addUnlessEqual(
+                fields,
+                "cloud-init data",
+                current.cloudInit().equals(requested.cloudInit())
+                        && current.cloudNetwork().equals(requested.cloudNetwork()));
+        addUnlessEqual(fields, "Secure Boot certificates", current.secureBoot2023() == requested.secureBoot2023());
+        if (fields.isEmpty()
+                && !current.equals(
+                        requested.withManagementSettingsOf(current)
+                                .withPlacement(current.placement())
+                                .withCdroms(current.cdroms())
+                                .withBootOrder(current.bootOrder())
+                                .withDisks(current.disks()))) {
+            fields.add("specification");
+        }
+        return fields;
+    }
+
+    private static List<String> driveNames(VmSpec spec) {
+        return spec.cdroms().stream().map(CdromSpec::name).toList();
+    }
+
+    private static void addUnlessEqual(List<String> fields, String name, boolean isEqual) {
+        if (!isEqual) {
+            fields.add(name);
+        }
+    }
+
+    private static Decision<VmEvent, VmAction> conflict(String message) {
+        return new Rejected<>(Reason.CONFLICT, message);
+    }
+}

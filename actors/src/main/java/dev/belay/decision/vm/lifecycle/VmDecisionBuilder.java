@@ -1,0 +1,92 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Failover.Step;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.WireNames;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Collects the events and actions of a decision. Each event is applied as it is added, so that
+ * subsequent rules see the updated state.
+ */
+final class VmDecisionBuilder {
+    private final VmDecisionContext context;
+    private final List<VmEvent> events = new ArrayList<>();
+    private final List<VmAction> actions = new ArrayList<>();
+    private VmState state;
+
+    VmDecisionBuilder(VmDecisionContext context, VmState state) {
+        this.context = context;
+        this.state = state;
+    }
+
+    VmDecisionContext context() {
+        return context;
+    }
+
+    VmState state() {
+        return state;
+    }
+
+    Vm vm() {
+        return ((Present) state).vm();
+    }
+
+    VmDecisionBuilder add(VmEvent event) {
+        events.add(event);
+        state = VmEventHandler.apply(state, event);
+        return this;
+    }
+
+    VmDecisionBuilder addAction(VmAction action) {
+        actions.add(action);
+        return this;
+    }
+
+    VmDecisionBuilder addAll(Accepted<VmEvent, VmAction> decision) {
+        decision.events().forEach(this::add);
+        decision.actions().forEach(this::addAction);
+        return this;
+    }
+
+    /** Adds a step to the failover report, if a failover is in progress. */
+    VmDecisionBuilder addReportStep(String description) {
+        return addReportSteps(List.of(new Step(context.at(), context.node(), description, -1)));
+    }
+
+    VmDecisionBuilder addReportSteps(List<Step> steps) {
+        return vm().failover().isPresent() && !steps.isEmpty()
+                ? add(new VmEvent.FailoverAdvanced(context.at(), steps))
+                : this;
+    }
+
+    Decision<VmEvent, VmAction> build() {
+        return events.isEmpty() && actions.isEmpty()
+                ? ignored("nothing has changed")
+                : new Accepted<>(events, actions);
+    }
+
+    static Decision<VmEvent, VmAction> actionOnly(VmAction action) {
+        return new Accepted<>(List.of(), List.of(action));
+    }
+
+    static <E, A> Decision<E, A> ignored(String reason) {
+        return new Ignored<>(reason);
+    }
+
+    /** Ignores a stale or duplicate input that the current state is not waiting for. */
+    static Decision<VmEvent, VmAction> ignoredInput(String activity, VmInput input) {
+        return new Ignored<>(
+                WireNames.of(input.getClass()) + " has no effect while " + activity);
+    }
+}

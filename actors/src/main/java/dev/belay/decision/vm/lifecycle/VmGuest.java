@@ -1,0 +1,61 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm.Problem;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.model.spec.OnPowerOff;
+import dev.belay.model.RunRight;
+import java.util.List;
+import java.util.Optional;
+
+/** Handles changes that originate in the guest: powering off, and health problems. */
+final class VmGuest {
+    private VmGuest() {}
+
+    /** Treats a shutdown from inside the guest as a stop request, if the VM's spec says so. */
+    static VmDecisionBuilder applyPowerOffPolicy(VmDecisionBuilder builder, RunRight runRight) {
+        return builder.vm().shouldRun() && builder.vm().spec().shutdown().onPowerOff() == OnPowerOff.STOP
+                ? builder.add(new VmEvent.GuestPoweredOff(builder.context().at(), runRight))
+                : builder;
+    }
+
+    /** Terminates a QEMU process that is still running after its guest powered off. */
+    static VmDecisionBuilder terminateAfterPowerOff(VmDecisionBuilder builder, RunRight runRight) {
+        return applyPowerOffPolicy(builder, runRight)
+                .add(
+                        new VmEvent.StopBegan(
+                                builder.context().at(), runRight, true, false, VmEventHandler.POWERED_OFF_REASON))
+                .addAction(new VmAction.StopReplica(runRight, true));
+    }
+
+    static Decision<VmEvent, VmAction> onHealthReported(Present state, VmDecisionContext context, VmInput.GuestHealthReported report) {
+        var recordedProblem = state.vm().problem().map(Problem::description);
+        if (RunRights.isDownOrFailingOver(state)
+                || !RunRights.current(state).equals(Optional.of(report.runRight()))
+                || recordedProblem.equals(report.problem())) {
+            return VmDecisionBuilder.ignored("already known or resolved");
+        }
+        return new VmDecisionBuilder(context, state)
+                .add(
+                        report.problem()
+                                .<VmEvent>map(description ->
+                                        new VmEvent.ProblemBegan(context.at(), report.runRight(), description))
+                                .orElseGet(() -> new VmEvent.ProblemEnded(context.at(), report.runRight())))
+                .build();
+    }
+
+    /** Polls the guest's health for as long as it has a problem. */
+    static List<VmAction> pendingActions(Present state) {
+        return state.vm().problem().isPresent()
+                        && !RunRights.isDownOrFailingOver(state)
+                        && !(state instanceof Stopping)
+                ? RunRights.current(state).<VmAction>map(VmAction.CheckGuestHealth::new).stream().toList()
+                : List.of();
+    }
+}

@@ -1,0 +1,169 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.Firmware;
+import dev.belay.model.spec.Ipv6;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.spec.VmSpec;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Checks the requirements of each {@link ProtectionLevel}, and handles level changes. Level SYSTEM
+ * runs the VM on two servers in lockstep.
+ */
+public final class VmLevels {
+    /** The highest number of CPUs, disks or NICs that lockstep has been tested with. */
+    private static final int MAX_TESTED_DEVICES = 2;
+
+    private VmLevels() {}
+
+    /** Returns why no server could ever run this spec at its level. */
+    public static Optional<String> unsupportedReason(VmSpec spec) {
+        return validate(spec, spec.level()).map(Rejected::message);
+    }
+
+    /** Returns a rejection if the spec is incompatible with the level, regardless of the server. */
+    static Optional<Rejected<VmEvent, VmAction>> validate(VmSpec spec, ProtectionLevel level) {
+        if (level != ProtectionLevel.RESTART && spec.runsOnXen()) {
+            return reject(
+                    "A Xen guest supports only level RESTART. For a higher level, release it and run belay vm import on a KVM server");
+        }
+        if (level == ProtectionLevel.SYSTEM && spec.adopted().isPresent()) {
+            return reject(
+                    "Level SYSTEM requires Belay's own QEMU, but libvirt launches this VM. Use level COMPONENT, or release it and run belay vm import");
+        }
+        return switch (level) {
+            case RESTART -> Optional.empty();
+            case COMPONENT -> checkTwoServerRequirements(spec, level);
+            case SYSTEM -> checkSecureBoot(spec).or(() -> checkFastPathAndVhost(spec)).or(() -> checkTwoServerRequirements(spec, level));
+        };
+    }
+
+    private static Optional<Rejected<VmEvent, VmAction>> checkSecureBoot(VmSpec spec) {
+        return spec.firmware() == Firmware.UEFI_SECURE
+                ? reject(
+                        "Level SYSTEM does not support Secure Boot: checkpoints exclude the flash memory that holds the keys, so the VM could become unbootable after a failover. Use level COMPONENT, or set firmware: uefi")
+                : Optional.empty();
+    }
+
+    private static Optional<Rejected<VmEvent, VmAction>> checkFastPathAndVhost(VmSpec spec) {
+        var remedy =
+                ". Use level COMPONENT, or remove that option from the VM's file while the VM is stopped";
+        if (spec.usesFastPath()) {
+            return reject(
+                    "Level SYSTEM does not support fastPath: a hung disk would block QEMU itself, which lockstep must be able to stop"
+                            + remedy);
+        }
+        return spec.usesVhost()
+                ? reject(
+                        "Level SYSTEM does not support vhost: its packets bypass QEMU, where lockstep compares them"
+                                + remedy)
+                : Optional.empty();
+    }
+
+    private static Optional<Rejected<VmEvent, VmAction>> checkTwoServerRequirements(VmSpec spec, ProtectionLevel level) {
+        var unmirroredDisk =
+                spec.disks().stream().filter(disk -> disk.kind() != DiskKind.MIRRORED).findFirst();
+        if (unmirroredDisk.isPresent()) {
+            return reject(
+                    "Level %s requires mirrored disks, but disk '%s' is %s. %s, or use level RESTART"
+                            .formatted(
+                                    level,
+                                    unmirroredDisk.get().name(),
+                                    unmirroredDisk.get().kind(),
+                                    spec.adopted().isPresent()
+                                            ? "Release the VM and adopt it with --mirror"
+                                            : "Create the VM with disks of kind MIRRORED"));
+        }
+        if (spec.placement().only().stream().distinct().count() == 1) {
+            return reject(
+                    "Level %s requires two servers, but placement.only lists only %s. Add another server, or use level RESTART"
+                            .formatted(level, spec.placement().only().getFirst()));
+        }
+        return Optional.empty();
+    }
+
+    /**
+     * Returns a warning if the VM has only IPv6 addresses, because lockstep drops IPv6 traffic by
+     * default (safety.md 23).
+     */
+    public static Optional<String> ipv6OnlyWarning(VmSpec spec) {
+        if (spec.level() != ProtectionLevel.SYSTEM
+                || spec.nics().stream().anyMatch(nic -> nic.ipv6() == Ipv6.HELD)
+                || (spec.address().isEmpty() && !spec.cloudNetwork().configuresOnlyIpv6())
+                || !spec.addresses().allMatch(address -> address.contains(":"))) {
+            return Optional.empty();
+        }
+        return Optional.of(
+                "Clients cannot reach the VM at %s because level system drops IPv6. Set ipv6: held on its NIC, give it an IPv4 address, or lower its level (belay vm protect %s --level component)."
+                        .formatted(spec.address().orElse("its address"), spec.name()));
+    }
+
+    /** Returns a warning if the configuration is allowed in lockstep but has not been tested. */
+    public static Optional<String> untestedWarning(VmSpec spec) {
+        if (spec.level() != ProtectionLevel.SYSTEM) {
+            return Optional.empty();
+        }
+        var untestedCounts = new ArrayList<String>();
+        addIfUntested(spec.cpus(), "CPUs", untestedCounts);
+        addIfUntested(spec.checkpointedDiskIndexes().size(), "disks", untestedCounts);
+        addIfUntested(spec.nics().size(), "NICs", untestedCounts);
+        return untestedCounts.isEmpty()
+                ? Optional.empty()
+                : Optional.of(
+                        "Lockstep has been tested with up to %d each of CPUs, disks and NICs, but this VM has %s. Test failover before relying on it."
+                                .formatted(MAX_TESTED_DEVICES, String.join(" and ", untestedCounts)));
+    }
+
+    private static void addIfUntested(int count, String deviceType, List<String> untestedCounts) {
+        if (count > MAX_TESTED_DEVICES) {
+            untestedCounts.add(count + " " + deviceType);
+        }
+    }
+
+    private static Optional<Rejected<VmEvent, VmAction>> reject(String message) {
+        return Optional.of(new Rejected<>(Reason.UNSUPPORTED, message));
+    }
+
+    static Decision<VmEvent, VmAction> changeLevel(Present state, VmDecisionBuilder builder, ProtectionLevel level) {
+        var spec = state.vm().spec();
+        if (spec.level() == level) {
+            return VmDecisionBuilder.ignored("level is already %s".formatted(level));
+        }
+        var rejection = validate(spec, level);
+        if (rejection.isPresent()) {
+            return rejection.get();
+        }
+        if (state instanceof VmState.Pairing pairing) {
+            builder.addAction(new VmAction.Release(pairing.candidate(), pairing.vm().epoch().next()));
+        }
+        builder.add(new VmEvent.LevelChanged(builder.context().at(), level));
+        return switch (builder.state()) {
+            case Syncing s ->
+                    VmPairing.abortSync(
+                                    builder,
+                                    s,
+                                    "protection level changed to %s".formatted(level),
+                                    false)
+                            .build();
+            case Present _ when DiskJobs.mustDeferChanges(builder) -> builder.build();
+            case Lockstep s when !s.vm().needsLockstep() -> VmSolo.leaveLockstep(builder, s).build();
+            case GoingSolo _ -> builder.build();
+            case VmState.Running s when s.vm().needsLockstep() && s.vm().mirror().isPresent() ->
+                    VmMirror.replaceWithLockstep(builder, s).build();
+            default -> SecondServerSearch.advance(builder).build();
+        };
+    }
+}

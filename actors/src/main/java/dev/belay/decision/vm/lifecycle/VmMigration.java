@@ -1,0 +1,114 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Handles a user's request to migrate a VM to a specific server. Once the request is stored, the VM
+ * leaves its server as in an evacuation (see {@link EvacuationPolicy}), except that only the
+ * requested server is eligible as the target.
+ */
+final class VmMigration {
+    private VmMigration() {}
+
+    static Decision<VmEvent, VmAction> request(Present state, VmDecisionContext context, ServerName to) {
+        var vm = state.vm();
+        var runRight = runningReplica(state);
+        if (runRight.isEmpty() || !vm.shouldRun()) {
+            return reject(
+                    "VM '%s' is not running. To control where it starts, set its 'placement'"
+                            .formatted(vm.spec().name()));
+        }
+        if (runRight.get().server().equals(to)) {
+            return vm.migrationTarget().isPresent()
+                    ? recordRequest(state, context, Optional.empty())
+                    : VmDecisionBuilder.ignored("already running there");
+        }
+        return migrationObstacle(state, runRight.get(), context, to)
+                .map(reason ->
+                        reject(
+                                "Cannot migrate VM '%s' to server %s: %s"
+                                        .formatted(vm.spec().name(), to, reason)))
+                .orElseGet(() -> recordRequest(state, context, Optional.of(to)));
+    }
+
+    private static Optional<RunRight> runningReplica(Present state) {
+        return state instanceof Running
+                        || state instanceof Pairing
+                        || state instanceof Syncing
+                        || state instanceof Lockstep
+                ? RunRights.current(state)
+                : Optional.empty();
+    }
+
+    private static Optional<String> migrationObstacle(
+            Present state, RunRight runRight, VmDecisionContext context, ServerName to) {
+        var vm = state.vm();
+        if (context.view().server(to).isEmpty()) {
+            return Optional.of("no such server in this cluster");
+        }
+        if (vm.spec().isPinned()) {
+            return Optional.of("the VM's local disk is on server " + runRight.server());
+        }
+        if (state instanceof Lockstep s && s.secondary().server().equals(to)) {
+            return ServerEligibility.canGoSolo(context.view(), s.secondary())
+                    ? Optional.empty()
+                    : Optional.of("not responding");
+        }
+        var purpose =
+                vm.spec().level() == ProtectionLevel.SYSTEM ? PairPurpose.LOCKSTEP : PairPurpose.MIGRATION;
+        return PairEligibility.refusals(vm, purpose, context.view(), runRight, List.of()).stream()
+                .filter(refusal ->
+                        refusal.server().equals(to) || refusal.server().equals(runRight.server()))
+                .map(PlacementRefusal::explanation)
+                .findFirst();
+    }
+
+    private static Decision<VmEvent, VmAction> recordRequest(
+            Present state, VmDecisionContext context, Optional<ServerName> to) {
+        return new VmDecisionBuilder(context, state).add(new VmEvent.MigrationRequested(context.at(), to)).build();
+    }
+
+    private static Decision<VmEvent, VmAction> reject(String reason) {
+        return new Rejected<>(Reason.CONFLICT, reason);
+    }
+
+    /**
+     * Returns whether the migration has failed too often or its target is no longer eligible. Such
+     * a request must be canceled, because it prevents any other server from becoming the VM's
+     * secondary or migration target.
+     */
+    static boolean shouldCancel(Running state, VmDecisionContext context) {
+        return state.vm().migrationTarget()
+                .filter(to ->
+                        state.vm().secondarySearch().failures() >= EvacuationPolicy.MAX_MIGRATION_ATTEMPTS
+                                // A replica that is still terminating on the target is only a
+                                // temporary obstacle.
+                                || (state.vm().terminatingReplicas().stream().noneMatch(replica -> replica.server().equals(to))
+                                        && migrationObstacle(state, state.runRight(), context, to).isPresent()))
+                .isPresent();
+    }
+
+    static VmDecisionBuilder cancel(VmDecisionBuilder builder) {
+        return builder.add(new VmEvent.MigrationRequested(builder.context().at(), Optional.empty()));
+    }
+}

@@ -1,0 +1,206 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Handles a VM that runs on one server while a mirror on another server keeps a synchronous copy of its disks. {@link VmPairing} sets up the mirror, and {@link BorrowedDisks} takes over when the local disks fail. Mirroring ends in one of these ways:
+ *
+ * <pre>
+ *  Cause                                 Event               Up-to-date copy  Next state
+ *  mirror misses a write or is unwanted  SoloGranted         local            GoingSolo, then Running
+ *  local disks miss a write              LocalDisksOutdated  mirror           Running on the mirror's disks
+ *  VM terminates                         MirrorEnded         both             as without a mirror
+ *  VM's server is lost                   MirrorEnded         both             FailingOver
+ * </pre>
+ *
+ * <p>In the last case, the event is stored once the mirror has terminated or the lost server is confirmed to be fenced.
+ *
+ * <p>Invariant: if a copy misses a write, the journal marks that copy as outdated before the write is acknowledged (safety.md 2). Only the server that runs the guest is trusted to report a missed write (safety.md 7).
+ */
+final class VmMirror {
+    private VmMirror() {}
+
+    static VmDecisionBuilder onMirrorSynced(VmDecisionBuilder builder, RunRight primary, RunRight mirror) {
+        return builder.add(new VmEvent.MirrorReached(builder.context().at(), primary, mirror))
+                .addAction(scheduleStabilized(mirror));
+    }
+
+    private static VmAction scheduleStabilized(RunRight mirror) {
+        return new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, mirror.epoch());
+    }
+
+    /**
+     * Handles an input that concerns the mirror. Returns empty for other inputs, or if the VM has
+     * no mirror.
+     */
+    static Optional<Decision<VmEvent, VmAction>> whenMirrored(
+            Running state, VmDecisionContext context, VmInput input) {
+        return state.vm().diskLender().isPresent()
+                ? BorrowedDisks.whenRunning(state, state.vm().diskLender().get(), context, input)
+                : state.vm().mirror().flatMap(mirror -> whenMirrored(state, mirror, context, input));
+    }
+
+    private static Optional<Decision<VmEvent, VmAction>> whenMirrored(
+            Running state, RunRight mirror, VmDecisionContext context, VmInput input) {
+        var builder = new VmDecisionBuilder(context, state);
+        var preemptiveMigration =
+                input instanceof VmInput.Tick || input instanceof VmInput.BackOffElapsed
+                        ? BorrowedDisks.tryLeaveUnhealthyServer(
+                                builder, state, mirror, input instanceof VmInput.BackOffElapsed)
+                        : Optional.<Decision<VmEvent, VmAction>>empty();
+        return preemptiveMigration.isPresent() ? preemptiveMigration : whenMirrored(builder, state, mirror, input);
+    }
+
+    private static Optional<Decision<VmEvent, VmAction>> whenMirrored(
+            VmDecisionBuilder builder, Running state, RunRight mirror, VmInput input) {
+        var context = builder.context();
+        return switch (input) {
+            case VmInput.PeerLost(var claimant, var peer, var reason)
+                    when claimant.equals(state.runRight()) && peer.equals(mirror) ->
+                    // The journal would reject SoloGranted for a lost server. The loss arrives
+                    // separately, as ServerLost.
+                    Optional.of(
+                            ServerEligibility.canReceiveRunRight(context.view(), claimant)
+                                    ? dropMirror(builder, state.runRight(), reason).build()
+                                    : VmDecisionBuilder.ignored("its server is down or suspect"));
+            case VmInput.PeerLost(var claimant, _, _) when claimant.equals(mirror) ->
+                    Optional.of(
+                            VmDecisionBuilder.ignored(
+                                    "a mirror cannot take over; only the primary may report a lost partner"));
+            case VmInput.DiskFailed(var runRight, var disk, var reason)
+                    when runRight.equals(state.runRight()) && PairEligibility.areAllDisksMirrored(state.vm()) ->
+                    BorrowedDisks.tryBorrow(
+                            builder, state.runRight(), mirror, "disk %s failed: %s".formatted(disk, reason));
+            // A stall never causes a restart, because the guest can continue when its disk responds
+            // again.
+            case VmInput.DiskStalled(var runRight, var reason) when runRight.equals(state.runRight()) ->
+                    Optional.of(
+                            Optional.of(state.vm())
+                                    .filter(PairEligibility::areAllDisksMirrored)
+                                    .filter(_ ->
+                                            EvacuationPolicy.unhealthyDisk(mirror.server(), context.view())
+                                                    .isEmpty())
+                                    .flatMap(_ -> BorrowedDisks.tryBorrow(builder, runRight, mirror, reason))
+                                    .orElseGet(() -> VmDecisionBuilder.ignored("no usable mirror")));
+            case VmInput.SyncCompleted(var primary, var secondary, _)
+                    when primary.equals(state.runRight()) && secondary.equals(mirror) ->
+                    Optional.of(VmDecisionBuilder.ignored("mirror already recorded"));
+            case VmInput.Stabilized(var epoch)
+                    when epoch.equals(mirror.epoch()) && state.vm().secondarySearch().failures() > 0 ->
+                    // A stable mirror must not reset the count of failed attempts to leave this
+                    // server.
+                    Optional.of(
+                            EvacuationPolicy.shouldLeave(state.vm(), state.runRight().server(), context.view())
+                                    ? VmDecisionBuilder.actionOnly(scheduleStabilized(mirror))
+                                    : builder.add(new VmEvent.VmStabilized(context.at(), epoch)).build());
+            case VmInput.Tick _ when DiskJobs.mustDeferChanges(builder) -> Optional.empty();
+            case VmInput.Tick _ when state.vm().isGrowing() ->
+                    Optional.of(dropMirrorIfSafe(builder, state, "a disk is being resized").build());
+            case VmInput.Tick _ when context.view().isInMaintenance(mirror.server()) ->
+                    Optional.of(dropMirrorIfSafe(builder, state, EvacuationPolicy.departureReason(mirror)).build());
+            case VmInput.Tick _ when EvacuationPolicy.isReadyToMigrate(state.vm(), state.runRight(), context.view()) ->
+                    Optional.of(
+                            dropMirrorIfSafe(builder, state, EvacuationPolicy.departureReason(state.vm(), state.runRight(), context.view()))
+                                    .build());
+            case VmInput.Tick _ when state.vm().needsLockstep() ->
+                    Optional.of(replaceWithLockstep(builder, state).build());
+            default -> VmSolo.failureReason(input, mirror).map(reason -> dropMirrorIfSafe(builder, state, reason).build());
+        };
+    }
+
+    /**
+     * Drops the mirror, unless the primary's server is unreachable. If that server then fails, the
+     * VM needs the mirror, which has every acknowledged write. Doing nothing is safe, because the
+     * reason for dropping the mirror will be reported or detected again.
+     */
+    static VmDecisionBuilder dropMirrorIfSafe(VmDecisionBuilder builder, Running state, String reason) {
+        // The only up-to-date copy must never be marked outdated.
+        return ServerEligibility.canGoSolo(builder.context().view(), state.runRight()) && state.vm().diskLender().isEmpty()
+                ? dropMirror(builder, state.runRight(), reason)
+                : builder;
+    }
+
+    /**
+     * Drops the mirror of a VM that needs lockstep, but only once a server is eligible as its
+     * secondary.
+     */
+    static VmDecisionBuilder replaceWithLockstep(VmDecisionBuilder builder, Running state) {
+        if (PairEligibility.hasCandidate(builder.vm(), PairPurpose.LOCKSTEP, state.runRight(), builder.context().view())) {
+            return dropMirrorIfSafe(builder, state, "replacing the mirror with a lockstep secondary");
+        }
+        var priorRefusals = ServerEligibility.reportedRefusals(builder.vm().secondarySearch().refusals());
+        SecondServerSearch.recordRefusals(builder, PairPurpose.LOCKSTEP, state.runRight(), priorRefusals);
+        return builder;
+    }
+
+    /** Marks the mirror as outdated and lets the guest continue without it. */
+    private static VmDecisionBuilder dropMirror(VmDecisionBuilder builder, RunRight primary, String reason) {
+        return builder.vm()
+                .mirror()
+                .map(mirror ->
+                        builder.add(new VmEvent.SoloGranted(builder.context().at(), primary, mirror, reason))
+                                .addAction(new VmAction.GoSolo(primary, mirror))
+                                .addAction(new VmAction.StopReplica(mirror, true)))
+                .orElse(builder);
+    }
+
+    /** Records the mirror's termination while the VM's lost server is still being fenced. */
+    static Optional<Decision<VmEvent, VmAction>> whenFailingOver(
+            VmState.FailingOver state, VmDecisionContext context, VmInput input) {
+        return state.vm().mirror()
+                .filter(mirror -> RunRights.isTerminatedOrLost(input, mirror))
+                .map(mirror ->
+                        new VmDecisionBuilder(context, state)
+                                .add(
+                                        new VmEvent.MirrorEnded(
+                                                context.at(),
+                                                state.lostReplica(),
+                                                mirror,
+                                                "the mirror has stopped"))
+                                .addAction(new VmAction.Release(mirror.server(), mirror.epoch()))
+                                .build());
+    }
+
+    /**
+     * Repeats the stop command until the mirror has terminated. Otherwise the mirror would be left
+     * running if the VM starts elsewhere or stays stopped.
+     */
+    static List<VmAction> pendingStopActions(Vm vm) {
+        return vm.mirror()
+                .map(mirror ->
+                        List.of(new VmAction.StopReplica(mirror, true), VmActions.checkIncarnation(mirror)))
+                .orElse(List.of());
+    }
+
+    static List<VmAction> pendingActions(Vm vm) {
+        var actions = new ArrayList<VmAction>();
+        vm.mirror()
+                .ifPresent(mirror -> {
+                    actions.add(VmActions.checkRunning(vm, mirror));
+                    actions.add(VmActions.checkIncarnation(mirror));
+                    actions.add(VmActions.reserve(mirror, 0));
+                    if (vm.secondarySearch().failures() > 0) {
+                        actions.add(scheduleStabilized(mirror));
+                    }
+                    if (!ServerEligibility.reportedRefusals(vm.secondarySearch().refusals()).isEmpty()) {
+                        actions.add(SecondServerSearch.scheduleRetry(vm));
+                    }
+                });
+        return actions;
+    }
+}

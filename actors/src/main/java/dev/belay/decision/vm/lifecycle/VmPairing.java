@@ -1,0 +1,317 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.placement.DiskJobConflicts;
+import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Pairs a running VM (the primary) with a second server. The replica on that server is called the secondary here, whether it serves as a lockstep peer, a disk mirror or a migration target.
+ *
+ * <pre>
+ *  Running --eligible server found--> Pairing
+ *  Pairing --ReservationRefused-----> Pairing with another server, or Running
+ *  Pairing --Reserved---------------> Syncing
+ *  Syncing --SyncConfirmed----------> Lockstep, Running with a mirror, or GoingSolo on the target
+ *  Syncing --SyncFailed-------------> Running
+ *  Syncing --otherwise aborted------> GoingSolo on the primary
+ * </pre>
+ *
+ * <p>Invariants: a secondary is unusable until the journal records the completed sync. If either replica fails before then, the primary continues, or the VM restarts from the primary's disks. Completion is recorded only after both servers confirm it. The secondary is asked only after the primary has reported completion, so the secondary's reply implies both confirmations (safety.md 22).
+ */
+final class VmPairing {
+    private static final int MIN_PROGRESS_STEP_PERCENT = 10;
+
+    /**
+     * How long to wait for the secondary to confirm the sync. The timeout is short because its
+     * server checks many times per second, and the primary is already in lockstep during the wait.
+     */
+    private static final Duration CONFIRMATION_TIMEOUT = Duration.ofSeconds(10);
+
+    private VmPairing() {}
+
+    // --- Reserving a second server ---
+
+    static Decision<VmEvent, VmAction> whenPairing(Pairing state, VmDecisionContext context, VmInput input) {
+        return state.vm().mirror()
+                .map(mirror -> BorrowedDisks.whenPairing(state, mirror, context, input))
+                .orElseGet(() -> whenPairingWithoutMirror(state, context, input));
+    }
+
+    private static Decision<VmEvent, VmAction> whenPairingWithoutMirror(
+            Pairing state, VmDecisionContext context, VmInput input) {
+        var nextEpoch = state.vm().epoch().next();
+        return switch (input) {
+            case VmInput.Reserved(var server, var incarnation, var epoch)
+                    when server.equals(state.candidate()) && epoch.equals(nextEpoch) -> {
+                var secondary = new RunRight(state.vm().spec().name(), epoch, server, incarnation);
+                var builder =
+                        new VmDecisionBuilder(context, state)
+                                .add(new VmEvent.PairGranted(context.at(), state.runRight(), secondary));
+                yield builder.addAction(prepareSecondary((Syncing) builder.state())).build();
+            }
+            case VmInput.ReservationRefused(var server, var epoch, var reason)
+                    when server.equals(state.candidate()) && epoch.equals(nextEpoch) ->
+                    SecondServerSearch.search(
+                                    new VmDecisionBuilder(context, state),
+                                    state.runRight(),
+                                    ServerEligibility.withRefusal(state.refusals(), server, reason))
+                            .build();
+            case VmInput.Tick _ ->
+                    ServerEligibility.unavailabilityReason(state.candidate(), context.view())
+                            .map(reason -> tryAnotherServer(state, context, reason))
+                            .orElseGet(() ->
+                                    VmDecisionBuilder.ignored("waiting for " + state.candidate() + " to reply"));
+            case VmInput.BackOffElapsed _ -> VmDecisionBuilder.ignored("already looking for a second server");
+            default -> handleAsRunning(state, context, input);
+        };
+    }
+
+    static VmAction prepareSecondary(Syncing state) {
+        // A replica at level SYSTEM sends only network output that lockstep has compared. Mirrors
+        // and migration targets therefore use level RESTART.
+        var level = state.purpose() == PairPurpose.LOCKSTEP ? ProtectionLevel.SYSTEM : ProtectionLevel.RESTART;
+        return new VmAction.PrepareSecondary(
+                state.secondary(),
+                state.primary(),
+                state.purpose(),
+                state.vm().spec().atLevel(level),
+                state.vm().diskHistory().withoutOrphanedDisks());
+    }
+
+    private static Decision<VmEvent, VmAction> tryAnotherServer(Pairing state, VmDecisionContext context, String reason) {
+        var builder =
+                new VmDecisionBuilder(context, state).addAction(new VmAction.Release(state.candidate(), state.vm().epoch().next()));
+        return SecondServerSearch.search(
+                        builder, state.runRight(), ServerEligibility.withRefusal(state.refusals(), state.candidate(), reason))
+                .build();
+    }
+
+    /**
+     * Delegates the input to {@link VmRunning}. If the resulting decision ends the pairing, the
+     * reservation on the candidate is released.
+     */
+    static Decision<VmEvent, VmAction> handleAsRunning(Pairing state, VmDecisionContext context, VmInput input) {
+        var decision = VmRunning.whenRunning(new Running(state.vm(), state.runRight()), context, input);
+        if (!(decision instanceof Accepted<VmEvent, VmAction> accepted)) {
+            return decision;
+        }
+        var builder = new VmDecisionBuilder(context, state);
+        builder.addAll(accepted);
+        if (!(builder.state() instanceof Pairing)) {
+            builder.addAction(new VmAction.Release(state.candidate(), state.vm().epoch().next()));
+        }
+        return builder.build();
+    }
+
+    // --- Syncing ---
+
+    static Decision<VmEvent, VmAction> whenSyncing(Syncing state, VmDecisionContext context, VmInput input) {
+        return state.vm().diskLender()
+                .map(lender -> BorrowedDisks.whenSyncing(state, lender, context, input))
+                .orElseGet(() -> whenSyncingFromLocalDisks(state, context, input));
+    }
+
+    private static Decision<VmEvent, VmAction> whenSyncingFromLocalDisks(
+            Syncing state, VmDecisionContext context, VmInput input) {
+        return switch (input) {
+            case VmInput.SecondaryReady(var secondary, var address)
+                    when secondary.equals(state.secondary()) ->
+                    VmDecisionBuilder.actionOnly(new VmAction.StartSync(state.primary(), secondary, address));
+            case VmInput.SyncAdvanced(var primary, var secondary, var stage, var percent)
+                    when isCurrentPair(state, primary, secondary) && shouldRecordProgress(state, stage, percent) ->
+                    new VmDecisionBuilder(context, state)
+                            .add(new VmEvent.SyncProgressed(context.at(), secondary, stage, percent))
+                            .build();
+            case VmInput.SyncCompleted(var primary, var secondary, _)
+                    when isCurrentPair(state, primary, secondary) ->
+                    new VmDecisionBuilder(context, state)
+                            .addAction(new VmAction.AwaitSync(secondary, primary))
+                            .addAction(new VmAction.ScheduleSyncTimeout(CONFIRMATION_TIMEOUT, secondary.epoch()))
+                            .build();
+            // The journal would refuse to record the completed sync for a lost server. The loss
+            // arrives separately, as ServerLost.
+            case VmInput.SyncConfirmed(var primary, var secondary)
+                    when isCurrentPair(state, primary, secondary)
+                            && !(ServerEligibility.canReceiveRunRight(context.view(), primary)
+                                    && ServerEligibility.canReceiveRunRight(context.view(), secondary)) ->
+                    VmDecisionBuilder.ignored("one of the two servers is down");
+            case VmInput.SyncConfirmed(var primary, var secondary)
+                    when isCurrentPair(state, primary, secondary) ->
+                    onSyncConfirmed(new VmDecisionBuilder(context, state), state);
+            case VmInput.SyncTimedOut(var epoch) when epoch.equals(state.secondary().epoch()) ->
+                    abortSync(
+                                    new VmDecisionBuilder(context, state),
+                                    state,
+                                    "the second server did not confirm within %d s that it is in sync and connected to the primary"
+                                            .formatted(CONFIRMATION_TIMEOUT.toSeconds()),
+                                    false)
+                            .build();
+            // A reservation can be refused even now, because the earlier reservation may have been
+            // smaller: a mirror needs no memory, but a lockstep secondary does.
+            case VmInput.ReservationRefused(var server, var epoch, var reason)
+                    when server.equals(state.secondary().server())
+                            && epoch.equals(state.secondary().epoch()) ->
+                    abortSync(new VmDecisionBuilder(context, state), state, reason, false).build();
+            case VmInput.SyncFailed(var primary, var secondary, var reason)
+                    when isCurrentPair(state, primary, secondary) ->
+                    SecondServerSearch.advance(abortSync(new VmDecisionBuilder(context, state), state, reason, true)).build();
+            case VmInput.PeerLost(var claimant, var peer, var reason)
+                    when isCurrentPair(state, claimant, peer) || isCurrentPair(state, peer, claimant) ->
+                    abortSync(
+                                    new VmDecisionBuilder(context, state),
+                                    state,
+                                    "the servers lost contact before the sync completed: " + reason,
+                                    false)
+                            .build();
+            case VmInput.Tick _ when EvacuationPolicy.isSyncTargetUnsuitable(state, context.view()) ->
+                    abortSync(
+                                    new VmDecisionBuilder(context, state),
+                                    state,
+                                    EvacuationPolicy.departureReason(state.vm(), state.secondary(), context.view()),
+                                    false)
+                            .build();
+            case VmInput.Tick _ when isSyncObsolete(state, context.view()) ->
+                    abortSync(
+                                    new VmDecisionBuilder(context, state),
+                                    state,
+                                    state.purpose() == PairPurpose.MIGRATION
+                                            ? "server %s is back in service"
+                                                    .formatted(state.primary().server())
+                                            : "the VM now needs a different copy",
+                                    false)
+                            .build();
+            default -> {
+                var primaryFailure = VmSolo.failureReason(input, state.primary());
+                if (primaryFailure.isPresent()) {
+                    yield onPrimaryFailed(state, context, input);
+                }
+                yield VmSolo.failureReason(input, state.secondary())
+                        .map(reason -> abortSync(new VmDecisionBuilder(context, state), state, reason, false).build())
+                        .orElseGet(() ->
+                                VmDecisionBuilder.ignoredInput(
+                                        "%s is syncing from %s"
+                                                .formatted(state.secondary(), state.primary()),
+                                        input));
+            }
+        };
+    }
+
+    /**
+     * Returns whether the sync no longer suits the VM, for example because a fallback mirror can
+     * now be replaced by lockstep, or the source of a migration is back in service.
+     */
+    private static boolean isSyncObsolete(Syncing state, ClusterView view) {
+        var vm = state.vm();
+        return switch (state.purpose()) {
+            case MIRROR ->
+                    (vm.needsLockstep() && PairEligibility.hasCandidate(vm, PairPurpose.LOCKSTEP, state.primary(), view))
+                            || (EvacuationPolicy.isReadyToMigrate(vm, state.primary(), view)
+                                    && !DiskJobConflicts.mustDeferChanges(state, view));
+            case LOCKSTEP -> !vm.needsLockstep();
+            case MIGRATION -> !EvacuationPolicy.shouldLeave(vm, state.primary().server(), view);
+        };
+    }
+
+    private static boolean isCurrentPair(Syncing state, RunRight primary, RunRight secondary) {
+        return primary.equals(state.primary()) && secondary.equals(state.secondary());
+    }
+
+    /**
+     * Returns whether the progress is worth a journal entry. The end of a stage is skipped, because
+     * the next stage begins immediately. Progress within the {@code LOCKSTEP} stage is skipped,
+     * because the guest is paused and its clients are waiting.
+     */
+    static boolean shouldRecordProgress(Syncing state, SyncStage stage, int percent) {
+        return (stage.compareTo(state.stage()) > 0 && stage.purpose() == state.purpose())
+                || (stage == state.stage()
+                        && stage != SyncStage.LOCKSTEP
+                        && percent >= state.percent() + MIN_PROGRESS_STEP_PERCENT
+                        && percent < 100);
+    }
+
+    private static Decision<VmEvent, VmAction> onSyncConfirmed(VmDecisionBuilder builder, Syncing state) {
+        if (state.purpose() == PairPurpose.MIRROR) {
+            return VmMirror.onMirrorSynced(builder, state.primary(), state.secondary()).build();
+        }
+        if (state.purpose() == PairPurpose.MIGRATION) {
+            return completeMigration(builder, state).build();
+        }
+        builder.add(new VmEvent.LockstepReached(builder.context().at(), state.primary(), state.secondary()))
+                .addAction(new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, state.secondary().epoch()));
+        if (state.vm().spec().isMirrored()) {
+            lockstepChecks(state.primary(), state.secondary()).forEach(builder::addAction);
+        }
+        return builder.build();
+    }
+
+    /**
+     * Decides which side resumes, now that the target has the complete VM and the guest is paused
+     * on both servers. Neither side resumes until the journal has stored this decision (safety.md
+     * 24).
+     */
+    private static VmDecisionBuilder completeMigration(VmDecisionBuilder builder, Syncing state) {
+        if (!ServerEligibility.canGoSolo(builder.context().view(), state.secondary())) {
+            return abortSync(builder, state, "the target server is not responding", false);
+        }
+        var reason = EvacuationPolicy.departureReason(state.vm(), state.primary(), builder.context().view());
+        VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
+        return VmSolo.goSolo(builder, state.secondary(), state.primary(), reason);
+    }
+
+    /**
+     * Returns the status checks that also notify both replicas that lockstep is committed. From
+     * then on, a replica can outlast its server's lease for as long as its peer reports that
+     * lockstep is intact.
+     */
+    static List<VmAction> lockstepChecks(RunRight primary, RunRight secondary) {
+        return List.of(
+                new VmAction.CheckRunningInLockstep(primary, secondary),
+                new VmAction.CheckRunningInLockstep(secondary, primary));
+    }
+
+    /**
+     * Aborts the sync and terminates the secondary.
+     * @param skipSolo true to omit the {@code GoSolo} command, because the primary is already
+     * standalone or is also being terminated
+     */
+    static VmDecisionBuilder abortSync(VmDecisionBuilder builder, Syncing state, String reason, boolean skipSolo) {
+        if (state.vm().diskLender().isPresent()) {
+            return BorrowedDisks.abortMigration(builder, state, reason);
+        }
+        builder.add(new VmEvent.PairAborted(builder.context().at(), state.primary(), state.secondary(), reason, skipSolo));
+        if (!skipSolo) {
+            builder.addAction(new VmAction.GoSolo(state.primary(), state.secondary()));
+        }
+        return builder.addAction(new VmAction.StopReplica(state.secondary(), true));
+    }
+
+    /**
+     * Recovers as if the VM ran on a single server, because an unsynced secondary cannot take over.
+     */
+    private static Decision<VmEvent, VmAction> onPrimaryFailed(Syncing state, VmDecisionContext context, VmInput input) {
+        var reason = "the primary failed before the sync completed";
+        var decision = VmRunning.whenRunning(new Running(state.vm(), state.primary()), context, input);
+        if (!(decision instanceof Accepted<VmEvent, VmAction> accepted)) {
+            return abortSync(new VmDecisionBuilder(context, state), state, reason, false).build();
+        }
+        var builder = abortSync(new VmDecisionBuilder(context, state), state, reason, true);
+        builder.addAll(accepted);
+        return builder.build();
+    }
+}

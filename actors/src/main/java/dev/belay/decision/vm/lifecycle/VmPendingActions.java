@@ -1,0 +1,216 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.VmAction;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.placement.PairEligibility;
+import dev.belay.decision.vm.placement.StartOrder;
+import dev.belay.decision.vm.placement.VmPriority;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Absent;
+import dev.belay.decision.vm.state.VmState.BackingOff;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.FailingOver;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Placing;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Starting;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/**
+ * Derives a VM's outstanding actions from its state. The VM's entity (its event-sourced actor)
+ * resends them periodically and after its own restart. A {@link RunRight} identifies a replica,
+ * which is the VM's process on one server.
+ */
+public final class VmPendingActions {
+    private VmPendingActions() {}
+
+    /** Returns whether the VM is stopped or absent and needs no work until the next request. */
+    public static boolean isIdle(VmState state) {
+        return (state instanceof Absent || state instanceof Stopped) && pendingActions(state).isEmpty();
+    }
+
+    public static List<VmAction> pendingActions(VmState state) {
+        return state instanceof Present present
+                ? Stream.of(
+                                actionsForState(state),
+                                VmSolo.pendingActions(present.vm()),
+                                VmGuest.pendingActions(present),
+                                DiskJobs.pendingActions(present.vm()))
+                        .flatMap(List::stream)
+                        .distinct()
+                        .toList()
+                : actionsForState(state);
+    }
+
+    /**
+     * Returns the pending actions without stale reservations. A reservation is stale if its server
+     * has rebooted or rejoined since the replica was placed there. It would be released and
+     * requested again in a loop until fencing is confirmed.
+     * @param view evaluated only if there are pending actions
+     */
+    public static List<VmAction> pendingActions(VmState state, Supplier<ClusterView> view) {
+        var actions = pendingActions(state);
+        return actions.isEmpty() ? actions : withoutStaleReservations(actions, state, view.get());
+    }
+
+    private static List<VmAction> withoutStaleReservations(
+            List<VmAction> actions, VmState state, ClusterView view) {
+        return actions.stream()
+                .filter(action ->
+                        !(action instanceof VmAction.Reserve(var server, var epoch, _))
+                                || replicas(state)
+                                        .filter(runRight -> runRight.server().equals(server))
+                                        .filter(runRight -> runRight.epoch().equals(epoch))
+                                        .noneMatch(runRight -> isIncarnationSuperseded(runRight, view)))
+                .toList();
+    }
+
+    private static Stream<RunRight> replicas(VmState state) {
+        return Stream.concat(
+                Stream.concat(RunRights.current(state).stream(), RunRights.secondary(state).stream()),
+                state instanceof Present s ? s.vm().mirror().stream() : Stream.empty());
+    }
+
+    private static boolean isIncarnationSuperseded(RunRight runRight, ClusterView view) {
+        return view.server(runRight.server())
+                .filter(server -> server.incarnation().isAfter(runRight.incarnation()))
+                .isPresent();
+    }
+
+    private static List<VmAction> actionsForState(VmState state) {
+        return switch (state) {
+            case Absent _, Stopped _ -> List.of();
+            case Waiting s ->
+                    List.of(
+                            new VmAction.ScheduleBackOffEnd(VmPlacement.retryDelay(s.vm()), s.vm().epoch()),
+                            new VmAction.SchedulePriorityTimeout(
+                                    s.vm().spec().after().isEmpty()
+                                            ? VmPriority.YIELD_TIMEOUT
+                                            : StartOrder.DEPENDENCY_TIMEOUT,
+                                    s.vm().epoch()));
+            case Placing s ->
+                    List.of(
+                            new VmAction.Reserve(
+                                    s.candidate(),
+                                    s.vm().epoch().next(),
+                                    s.vm().spec().memoryMiB()));
+            case Starting s ->
+                    List.of(
+                            VmActions.start(s.vm(), s.runRight()),
+                            VmActions.checkIncarnation(s.runRight()),
+                            renewReservation(s.vm(), s.runRight()));
+            case Running s -> {
+                var actions = actionsWhileRunning(s.vm(), s.runRight());
+                actions.addAll(SecondServerSearch.pendingActions(s.vm()));
+                actions.addAll(VmMirror.pendingActions(s.vm()));
+                actions.addAll(DiskGrowth.pendingActions(s));
+                actions.addAll(BorrowedDisks.pendingActions(s.vm(), s.runRight()));
+                yield actions;
+            }
+            case Pairing s -> {
+                var actions = actionsWhileRunning(s.vm(), s.runRight());
+                actions.add(
+                        new VmAction.Reserve(
+                                s.candidate(),
+                                s.vm().mirror().map(RunRight::epoch).orElse(s.vm().epoch().next()),
+                                PairEligibility.secondaryMiB(s.vm().spec(), s.purpose())));
+                yield actions;
+            }
+            case Syncing s -> {
+                var actions = new ArrayList<VmAction>();
+                actions.add(VmPairing.prepareSecondary(s));
+                actions.add(VmActions.checkRunning(s.vm(), s.primary()));
+                actions.add(VmActions.checkIncarnation(s.primary()));
+                actions.add(VmActions.checkIncarnation(s.secondary()));
+                actions.add(renewReservation(s.vm(), s.primary()));
+                actions.add(
+                        VmActions.reserve(
+                                s.secondary(), PairEligibility.secondaryMiB(s.vm().spec(), s.purpose())));
+                // A mirror sync copies only disks, so ISOs may still change. The other kinds of
+                // sync transfer the guest with its current ISOs.
+                if (s.purpose() == PairPurpose.MIRROR) {
+                    actions.addAll(isoActions(s.vm(), s.primary()));
+                }
+                yield actions;
+            }
+            case Lockstep s -> {
+                var actions = new ArrayList<VmAction>();
+                if (s.vm().spec().isMirrored()) {
+                    actions.addAll(VmPairing.lockstepChecks(s.primary(), s.secondary()));
+                } else {
+                    // Without mirrored disks, the VM may restart on a third server as soon as both
+                    // servers' leases expire. Do not send CheckRunningInLockstep, because it would
+                    // let the replicas keep each other running beyond their leases.
+                    actions.add(VmActions.checkRunning(s.vm(), s.primary()));
+                    actions.add(VmActions.checkRunning(s.vm(), s.secondary()));
+                }
+                actions.add(VmActions.checkIncarnation(s.primary()));
+                actions.add(VmActions.checkIncarnation(s.secondary()));
+                actions.add(renewReservation(s.vm(), s.primary()));
+                actions.add(
+                        VmActions.reserve(
+                                s.secondary(),
+                                PairEligibility.secondaryMiB(s.vm().spec(), PairPurpose.LOCKSTEP)));
+                if (s.vm().secondarySearch().failures() > 0) {
+                    actions.add(
+                            new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, s.secondary().epoch()));
+                }
+                yield actions;
+            }
+            case GoingSolo s ->
+                    List.of(
+                            new VmAction.GoSolo(s.winner(), s.loser()),
+                            VmActions.checkRunning(s.vm(), s.winner()),
+                            VmActions.checkIncarnation(s.winner()));
+            case Stopping s ->
+                    List.of(
+                            new VmAction.StopReplica(s.runRight(), s.kill()),
+                            VmActions.checkIncarnation(s.runRight()));
+            case FailingOver s -> {
+                var actions = new ArrayList<VmAction>();
+                actions.add(VmActions.checkIncarnation(s.lostReplica()));
+                actions.addAll(VmMirror.pendingStopActions(s.vm()));
+                yield actions;
+            }
+            case BackingOff s ->
+                    List.of(
+                            new VmAction.ScheduleBackOffEnd(s.delay(), s.lastRunRight().epoch()),
+                            VmActions.checkIncarnation(s.lastRunRight()));
+        };
+    }
+
+    private static List<VmAction> actionsWhileRunning(Vm vm, RunRight runRight) {
+        var actions = new ArrayList<VmAction>();
+        actions.add(VmActions.checkRunning(vm, runRight));
+        actions.add(VmActions.checkIncarnation(runRight));
+        actions.add(renewReservation(vm, runRight));
+        actions.addAll(isoActions(vm, runRight));
+        if (vm.failures() > 0) {
+            actions.add(new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, runRight.epoch()));
+        }
+        return actions;
+    }
+
+    private static List<VmAction> isoActions(Vm vm, RunRight runRight) {
+        var drives = vm.spec().cdroms();
+        return drives.isEmpty() ? List.of() : List.of(new VmAction.SetIsos(runRight, drives));
+    }
+
+    /** Repeats the memory reservation, because a delayed release may have canceled it. */
+    private static VmAction renewReservation(Vm vm, RunRight runRight) {
+        return VmActions.reserve(runRight, vm.spec().memoryMiB());
+    }
+}

@@ -1,0 +1,181 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Failover;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.server.ServerExplanation;
+import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.placement.StartOrder;
+import dev.belay.decision.vm.placement.VmPriority;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.DesiredState;
+import dev.belay.model.RunRight;
+import dev.belay.model.spec.VmSpec;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+
+/** Chooses a server for a VM that is not running anywhere. */
+final class VmPlacement {
+    private VmPlacement() {}
+
+    /**
+     * Takes the next step toward the desired state.
+     *
+     * @param priorRefusals servers that have refused and are skipped for now
+     */
+    static VmDecisionBuilder advance(VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals) {
+        return advance(builder, priorRefusals, false);
+    }
+
+    /**
+     * Takes the next step toward the desired state.
+     * @param stopYielding true if the VM no longer waits for its dependencies or leaves memory for
+     * higher-priority VMs
+     */
+    static VmDecisionBuilder advance(VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals, boolean stopYielding) {
+        var vm = builder.vm();
+        if (vm.deleting() || vm.desired() == DesiredState.STOPPED) {
+            return finishStop(builder);
+        }
+        var view = builder.context().view();
+        if (!stopYielding
+                && priorRefusals.isEmpty()
+                && builder.state() instanceof Waiting
+                && !StartOrder.pendingDependencies(vm.spec(), view).isEmpty()) {
+            return builder;
+        }
+        var candidate =
+                ServerEligibility.rankServers(vm.spec(), view)
+                        .filter(serverView -> refusal(vm, view, serverView, priorRefusals, stopYielding).isEmpty())
+                        .findFirst()
+                        .or(() -> quarantinedFallback(vm, view, priorRefusals, stopYielding));
+        if (candidate.isPresent()) {
+            var server = candidate.get().name();
+            return builder.addReportStep(
+                            "selected %s to run the VM%s"
+                                    .formatted(server, selectionCaveat(vm.spec(), candidate.get())))
+                    .add(new VmEvent.PlacementTried(builder.context().at(), server, priorRefusals))
+                    .addAction(new VmAction.Reserve(server, vm.epoch().next(), vm.spec().memoryMiB()));
+        }
+        var refusals =
+                view.servers().stream()
+                        .sorted(Comparator.comparing(server -> server.name().value()))
+                        .flatMap(server -> refusal(vm, view, server, priorRefusals, stopYielding).stream())
+                        .toList();
+        boolean isAlreadyRecorded =
+                builder.state() instanceof Waiting waiting && waiting.refusals().equals(refusals);
+        if (!isAlreadyRecorded) {
+            builder.add(new VmEvent.NoServerFound(builder.context().at(), refusals));
+        }
+        return priorRefusals.isEmpty() && isAlreadyRecorded
+                ? builder
+                : builder.addAction(new VmAction.ScheduleBackOffEnd(retryDelay(vm), vm.epoch()));
+    }
+
+    private static String selectionCaveat(VmSpec spec, ServerView server) {
+        return server.quarantined()
+                ? " although it is quarantined (no other server is available)"
+                : server.worstUnhealthyComponent(spec)
+                        .map(component ->
+                                " although %s (no healthier server is available)"
+                                        .formatted(ServerExplanation.unhealthyReason(component)))
+                        .orElse("");
+    }
+
+    /**
+     * Falls back to a server that is quarantined after repeated failures. There is no fallback
+     * while another eligible server is suspect (unresponsive but not yet fenced), because that
+     * server may return shortly.
+     */
+    private static Optional<ServerView> quarantinedFallback(
+            Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals, boolean stopYielding) {
+        boolean hasSuspectCandidate =
+                view.servers().stream()
+                        .filter(server -> server.suspect() && !server.quarantined())
+                        .filter(server -> ServerEligibility.hasUpToDateDisks(vm, server.name()))
+                        .anyMatch(server -> vm.spec().placement().allows(server.name()));
+        return hasSuspectCandidate
+                ? Optional.empty()
+                : ServerEligibility.rankServers(vm.spec(), view)
+                        .filter(ServerView::quarantined)
+                        .filter(serverView -> refusal(vm, view, serverView.withoutQuarantine(), priorRefusals, stopYielding).isEmpty())
+                        .findFirst();
+    }
+
+    /**
+     * Marks the VM as stopped or deleted, and applies any pending revert. The VM must no longer be
+     * running.
+     */
+    static VmDecisionBuilder finishStop(VmDecisionBuilder builder) {
+        var context = builder.context();
+        builder.vm()
+                .failover()
+                .ifPresent(failover ->
+                        builder.add(
+                                new VmEvent.FailoverEnded(
+                                        context.at(),
+                                        failover.withAddedSteps(
+                                                List.of(
+                                                        new Failover.Step(
+                                                                context.at(),
+                                                                context.node(),
+                                                                "stop requested, so the VM will not restart",
+                                                                -1))))));
+        // Wait for the VM's leftover processes on other servers to stop, so that deletion leaves
+        // nothing behind.
+        if (builder.vm().deleting() && !builder.vm().terminatingReplicas().isEmpty()) {
+            return builder.state() instanceof Stopped
+                    ? builder
+                    : builder.add(new VmEvent.VmStopped(context.at()));
+        }
+        if (builder.vm().deleting()) {
+            return builder.add(new VmEvent.VmDeleted(context.at(), builder.vm().epoch()));
+        }
+        builder.add(new VmEvent.VmStopped(context.at()));
+        var revert = builder.vm().intent().revert();
+        revert.ifPresent(_ -> builder.add(new VmEvent.VmReverted(context.at())));
+        return revert.filter(Vm.Revert::start).isPresent()
+                ? advance(
+                        builder.add(new VmEvent.DesiredStateChanged(context.at(), DesiredState.RUNNING, false)),
+                        List.of())
+                : builder;
+    }
+
+    /**
+     * Permits a server to start the VM. This is the only way for a VM that is not running to get a
+     * run right (safety.md 1). The journal rejects the grant if the server has since been fenced
+     * (safety.md 3).
+     */
+    static VmDecisionBuilder grant(VmDecisionBuilder builder, RunRight runRight) {
+        return builder.addReportStep(
+                        "authorized %s to start the VM (epoch %s)"
+                                .formatted(runRight.server(), runRight.epoch()))
+                .add(new VmEvent.RunRightGranted(builder.context().at(), runRight))
+                .addAction(VmActions.start(builder.vm(), runRight));
+    }
+
+    /** Backs off exponentially, to avoid flooding the journal if the VM cannot start anywhere. */
+    static Duration retryDelay(Vm vm) {
+        return Duration.ofSeconds(Math.min(60, 2L << Math.min(5, vm.failures())));
+    }
+
+    private static Optional<PlacementRefusal> refusal(
+            Vm vm, ClusterView view, ServerView server, List<PlacementRefusal> priorRefusals, boolean stopYielding) {
+        return ServerEligibility.outdatedDisksRefusal(vm, server)
+                .or(() -> ServerEligibility.refusal(vm, vm.spec().memoryMiB(), server, priorRefusals))
+                .or(() -> ServerEligibility.disarmedRefusal(vm, view, server.name()))
+                .or(() ->
+                        VmPriority.priorityRefusal(
+                                vm.spec(),
+                                vm.spec().memoryMiB(),
+                                server,
+                                stopYielding ? view.withOnlyStartOrderClaims() : view));
+    }
+}

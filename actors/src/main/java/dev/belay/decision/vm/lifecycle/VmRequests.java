@@ -1,0 +1,225 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState.BackingOff;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.FailingOver;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Placing;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Starting;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.spec.CdromSpec;
+import dev.belay.model.DesiredState;
+import dev.belay.model.RunRight;
+import java.util.List;
+import java.util.Optional;
+
+/** Handles user requests for an existing VM. */
+final class VmRequests {
+    private VmRequests() {}
+
+    static Decision<VmEvent, VmAction> decide(Present state, VmDecisionContext context, VmInput.Request request) {
+        var name = state.vm().spec().name();
+        return switch (request) {
+            case VmInput.Create _, VmInput.CreateWithDisks _ ->
+                    new Rejected<>(
+                            Reason.EXISTS,
+                            "A VM named '%s' already exists. To change it: belay vm change -f <file>"
+                                    .formatted(name));
+            case VmInput.Revert(var spec, _)
+                    when state.vm()
+                            .intent()
+                            .revert()
+                            .filter(pendingRevert -> pendingRevert.spec().disks().equals(spec.disks()))
+                            .isPresent() ->
+                    VmDecisionBuilder.ignored("revert already requested");
+            // These requests would cancel the pending rollback of the disks, or be overwritten by
+            // it.
+            case VmInput.Start _, VmInput.ChangeSpec _, VmInput.SetProtectionLevel _, VmInput.Revert _
+                    when state.vm().intent().revert().isPresent() ->
+                    new Rejected<>(
+                            Reason.CONFLICT,
+                            "VM '%s' is being reverted. Wait until it has stopped".formatted(name));
+            case VmInput.Revert revert -> revert(state, new VmDecisionBuilder(context, state), revert);
+            case VmInput.UndoRevert undo -> RevertUndo.decide(state, new VmDecisionBuilder(context, state), undo);
+            case VmInput.ChangeSpec change -> VmChanges.change(state, new VmDecisionBuilder(context, state), change);
+            case VmInput.Start _ when state.vm().deleting() ->
+                    new Rejected<>(Reason.CONFLICT, "VM '%s' is being deleted".formatted(name));
+            case VmInput.Start _ when state.vm().desired() == DesiredState.RUNNING ->
+                    VmDecisionBuilder.ignored("start already requested");
+            case VmInput.Start _ -> start(new VmDecisionBuilder(context, state));
+            case VmInput.StartFromCd(var drive) -> startFromCd(new VmDecisionBuilder(context, state), drive);
+            case VmInput.Stop(var kill) -> stop(state, new VmDecisionBuilder(context, state), kill);
+            case VmInput.SetProtectionLevel(var level) ->
+                    VmLevels.changeLevel(state, new VmDecisionBuilder(context, state), level);
+            case VmInput.HoldDisks(var job) -> DiskJobs.begin(state, context, job);
+            case VmInput.Switchover() -> VmSolo.switchover(state, context);
+            case VmInput.Migrate(var to) -> VmMigration.request(state, context, to);
+            case VmInput.Delete(var force) when !force && !(state instanceof Stopped) ->
+                    new Rejected<>(
+                            Reason.CONFLICT,
+                            "VM '%s' is not stopped. Stop it first, or force the deletion with --force"
+                                    .formatted(name));
+            case VmInput.Delete _ -> beginStop(state, recordStopRequest(new VmDecisionBuilder(context, state), true), true);
+        };
+    }
+
+    private static Decision<VmEvent, VmAction> start(VmDecisionBuilder builder) {
+        boolean wasStopped = builder.state() instanceof Stopped;
+        builder.add(new VmEvent.DesiredStateChanged(builder.context().at(), DesiredState.RUNNING, false));
+        return (wasStopped ? VmPlacement.advance(builder, List.of()) : builder).build();
+    }
+
+    private static Decision<VmEvent, VmAction> startFromCd(VmDecisionBuilder builder, String drive) {
+        var spec = builder.vm().spec();
+        var bootOnceSpec = spec.withBootOnce(Optional.of(drive));
+        if (bootOnceSpec.equals(spec) && builder.vm().shouldRun()) {
+            return VmDecisionBuilder.ignored("start already requested");
+        }
+        if (spec.adopted().isPresent() || spec.boot().isPresent()) {
+            return new Rejected<>(
+                    Reason.UNSUPPORTED,
+                    "VM '%s' cannot boot from a CD drive, because %s"
+                            .formatted(
+                                    spec.name(),
+                                    spec.adopted().isPresent()
+                                            ? "libvirt defines its boot order. Change it there"
+                                            : "it boots a kernel directly. Remove kernel and initrd first"));
+        }
+        var drivesWithIso =
+                spec.cdroms().stream()
+                        .filter(cdrom -> cdrom.image().isPresent())
+                        .map(CdromSpec::name)
+                        .toList();
+        if (!drivesWithIso.contains(drive)) {
+            return new Rejected<>(
+                    Reason.CONFLICT,
+                    "VM '%1$s' has no ISO in a CD drive '%2$s' (drives with an ISO: %3$s). Insert one: belay vm insert %1$s <drive> <image>"
+                            .formatted(
+                                    spec.name(),
+                                    drive,
+                                    drivesWithIso.isEmpty() ? "none" : String.join(", ", drivesWithIso)));
+        }
+        if (!(builder.state() instanceof Stopped)) {
+            return new Rejected<>(
+                    Reason.CONFLICT,
+                    "VM '%1$s' must be stopped to boot from a CD drive. Run belay vm stop %1$s --wait"
+                            .formatted(spec.name()));
+        }
+        return start(builder.add(new VmEvent.SpecChanged(builder.context().at(), bootOnceSpec)));
+    }
+
+    private static Decision<VmEvent, VmAction> stop(Present state, VmDecisionBuilder builder, boolean kill) {
+        var revertWithRestart = state.vm().intent().revert().filter(Vm.Revert::start);
+        if (revertWithRestart.isPresent()) {
+            return builder.add(
+                            new VmEvent.RevertRequested(
+                                    builder.context().at(), revertWithRestart.get().spec(), false))
+                    .build();
+        }
+        boolean isStopRequested = state.vm().desired() == DesiredState.STOPPED;
+        if (isStopRequested && !(kill && canEscalateToKill(state))) {
+            return VmDecisionBuilder.ignored("stop already requested");
+        }
+        return beginStop(state, recordStopRequest(builder, state.vm().deleting()), kill);
+    }
+
+    private static Decision<VmEvent, VmAction> revert(
+            Present state, VmDecisionBuilder builder, VmInput.Revert revert) {
+        var vm = state.vm();
+        if (vm.deleting() || !vm.spec().equals(revert.baseSpec())) {
+            return new Rejected<>(
+                    Reason.CONFLICT,
+                    "VM '%s' was just changed or deleted by someone else. Review it and try again"
+                            .formatted(vm.spec().name()));
+        }
+        if (vm.spec().isPinned()) {
+            return new Rejected<>(
+                    Reason.CONFLICT,
+                    "VM '%s' has a local disk, which cannot be reverted. Detach it first"
+                            .formatted(vm.spec().name()));
+        }
+        var rejection = VmLevels.validate(revert.spec(), revert.spec().level());
+        if (rejection.isPresent()) {
+            return rejection.get();
+        }
+        recordStopRequest(builder, false)
+                .add(new VmEvent.RevertRequested(builder.context().at(), revert.spec(), vm.shouldRun()));
+        return beginStop(state, builder, true);
+    }
+
+    private static boolean canEscalateToKill(Present state) {
+        return (state instanceof Stopping stopping && !stopping.kill())
+                || DiskJobs.isStopDeferred(state)
+                || state instanceof GoingSolo
+                || state instanceof Lockstep;
+    }
+
+    private static VmDecisionBuilder recordStopRequest(VmDecisionBuilder builder, boolean delete) {
+        var vm = builder.vm();
+        return vm.desired() == DesiredState.STOPPED && vm.deleting() == delete
+                ? builder
+                : builder.add(new VmEvent.DesiredStateChanged(builder.context().at(), DesiredState.STOPPED, delete));
+    }
+
+    static Decision<VmEvent, VmAction> beginStop(Present state, VmDecisionBuilder builder, boolean kill) {
+        if (!kill && DiskJobs.mustDeferChanges(builder)) {
+            return builder.build();
+        }
+        return switch (state) {
+            case Stopped _, Waiting _ -> VmPlacement.finishStop(builder).build();
+            case Placing s ->
+                    VmPlacement.finishStop(
+                                    builder.addAction(
+                                            new VmAction.Release(
+                                                    s.candidate(), s.vm().epoch().next())))
+                            .build();
+            case BackingOff s ->
+                    VmPlacement.finishStop(
+                                    builder.addAction(
+                                            new VmAction.Release(
+                                                    s.lastRunRight().server(), s.lastRunRight().epoch())))
+                            .build();
+            case Starting s -> stopReplica(builder, s.runRight(), kill);
+            case Running s -> stopReplica(builder, s.runRight(), kill);
+            case Pairing s ->
+                    stopReplica(
+                            builder.addAction(new VmAction.Release(s.candidate(), s.vm().epoch().next())),
+                            s.runRight(),
+                            kill);
+            case Syncing s when kill ->
+                    stopReplica(
+                            VmPairing.abortSync(builder, s, "requested by the user", true),
+                            s.primary(),
+                            true);
+            // The graceful shutdown begins once the primary is standalone again.
+            case Syncing s -> VmPairing.abortSync(builder, s, "requested by the user", false).build();
+            case Lockstep s ->
+                    (kill ? VmSolo.killBoth(builder, s) : VmSolo.leaveLockstep(builder, s)).build();
+            case GoingSolo s when kill -> stopReplica(builder, s.winner(), true);
+            case GoingSolo _ -> builder.build();
+            case Stopping s when kill && !s.kill() -> stopReplica(builder, s.runRight(), true);
+            case Stopping _ -> builder.build();
+            // The lost server may still run the VM, so the stop completes only when its fencing is
+            // confirmed.
+            case FailingOver _ -> builder.build();
+        };
+    }
+
+    private static Decision<VmEvent, VmAction> stopReplica(
+            VmDecisionBuilder builder, RunRight runRight, boolean kill) {
+        return VmSolo.stopReplica(builder, runRight, kill).build();
+    }
+}

@@ -1,0 +1,432 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Component;
+import dev.belay.decision.Decision;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Reason;
+import dev.belay.decision.Decision.Rejected;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.placement.ServerEligibility;
+import dev.belay.decision.vm.placement.DiskJobConflicts;
+import dev.belay.decision.vm.placement.EvacuationPolicy;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.model.RunRight;
+import dev.belay.model.WireNames;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Splits a lockstep pair. One replica, the winner, continues alone ("solo"), and the loser is terminated.
+ *
+ * <pre>
+ *  Lockstep  --a replica is lost, fails or is no longer needed--> GoingSolo
+ *  Lockstep  --both servers are lost----------------------------> FailingOver
+ *  GoingSolo --SoloDone-----------------------------------------> Running
+ *  GoingSolo --the winner's server is lost----------------------> FailingOver
+ * </pre>
+ *
+ * <p>Invariant: the journal records the winner before either replica is notified. From then on, the loser's output never reaches clients, and only the winner's disks are up to date (safety.md 5, 7). The winner need not wait for the loser to terminate: a primary that loses its secondary blocks its output until instructed to continue, and a secondary's output is always blocked.
+ */
+final class VmSolo {
+    /**
+     * How long a planned switchover waits for a checkpoint (a transfer of the primary's state to
+     * the secondary). A checkpoint normally takes 100 ms or less.
+     */
+    private static final Duration CHECKPOINT_TIMEOUT = Duration.ofSeconds(1);
+
+    private VmSolo() {}
+
+    // --- Choosing the winner ---
+
+    static Decision<VmEvent, VmAction> whenLockstep(Lockstep state, VmDecisionContext context, VmInput input) {
+        return switch (input) {
+            case VmInput.PeerLost(var claimant, var peer, _)
+                    when isCurrentPair(state, claimant, peer) && shouldIgnoreClaim(state, context, claimant) ->
+                    VmDecisionBuilder.ignored(
+                            "its own disk has failed, and %s may be healthy".formatted(peer));
+            // A claim is a replica's request to continue alone. Its arrival proves that the
+            // claimant is reachable.
+            case VmInput.PeerLost(var claimant, var peer, var reason)
+                    when isCurrentPair(state, claimant, peer)
+                            && ServerEligibility.canReceiveRunRight(context.view(), claimant) ->
+                    failover(
+                                    state,
+                                    context,
+                                    claimant,
+                                    "%s lost its lockstep connection to %s: %s"
+                                            .formatted(claimant.server(), peer.server(), reason))
+                            .build();
+            case VmInput.HandOver(var primary, var secondary, var userRequested)
+                    when primary.equals(state.primary())
+                            && secondary.equals(state.secondary())
+                            && (userRequested || shouldEvacuatePrimary(state, context))
+                            && ServerEligibility.canGoSolo(context.view(), secondary) ->
+                    plannedFailover(state, context, secondary, handOverReason(state, context, userRequested)).build();
+            case VmInput.Stabilized(var epoch)
+                    when epoch.equals(state.secondary().epoch()) && state.vm().secondarySearch().failures() > 0 ->
+                    new VmDecisionBuilder(context, state).add(new VmEvent.VmStabilized(context.at(), epoch)).build();
+            case VmInput.Tick _ when DiskJobConflicts.mustDeferChanges(state, context.view()) ->
+                    VmDecisionBuilder.ignored("a job is reading its disks");
+            case VmInput.Tick _ when !state.vm().needsLockstep() || state.vm().isGrowing() ->
+                    leaveLockstep(new VmDecisionBuilder(context, state), state).build();
+            case VmInput.Tick _ -> evacuateIfNeeded(state, context);
+            case VmInput.GuestPanicked(var runRight)
+                    when runRight.equals(state.primary()) && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
+                    VmRecovery.killForRestart(
+                                    makePrimaryWinner(context, state, "guest kernel panic"),
+                                    runRight,
+                                    "guest kernel panic",
+                                    false)
+                            .build();
+            case VmInput.LockstepGuestPoweredOff(var runRight)
+                    when runRight.equals(state.primary()) && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
+                    VmGuest.terminateAfterPowerOff(makePrimaryWinner(context, state, VmEventHandler.POWERED_OFF_REASON), runRight).build();
+            case VmInput.ReplicaGone(var runRight, var cause, var detail)
+                    when runRight.equals(state.primary())
+                            && cause == VmInput.Cause.POWERED_OFF
+                            && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
+                    VmRecovery.onReplicaExited(
+                                    makePrimaryWinner(context, state, VmEventHandler.POWERED_OFF_REASON),
+                                    runRight,
+                                    cause,
+                                    detail)
+                            .build();
+            default -> {
+                var primaryFailure = failureReason(input, state.primary());
+                if (primaryFailure.isPresent()) {
+                    yield onPrimaryFailed(state, context, input, primaryFailure.get());
+                }
+                var secondaryFailure = failureReason(input, state.secondary());
+                yield secondaryFailure.isPresent() && ServerEligibility.canGoSolo(context.view(), state.primary())
+                        ? failover(state, context, state.primary(), secondaryFailure.get()).build()
+                        : VmDecisionBuilder.ignoredInput("running in lockstep", input);
+            }
+        };
+    }
+
+    /**
+     * Makes the primary the winner after its guest panicked or powered off. Failing over would not
+     * help, because the secondary's guest does the same.
+     */
+    private static VmDecisionBuilder makePrimaryWinner(VmDecisionContext context, Lockstep state, String reason) {
+        return recordWinner(new VmDecisionBuilder(context, state), state.primary(), state.secondary(), reason);
+    }
+
+    /**
+     * Returns whether the claimant is a secondary with a failed disk. Such a secondary should not
+     * win. Its write errors break the lockstep connection, so the healthy primary will make its own
+     * claim. If the primary is actually down, its server soon becomes unreachable, and the
+     * secondary's repeated claim is accepted. A primary's claim is never ignored, because its
+     * output may be blocked until the claim is granted.
+     */
+    private static boolean shouldIgnoreClaim(Lockstep state, VmDecisionContext context, RunRight claimant) {
+        return claimant.equals(state.secondary())
+                && state.vm().spec().isMirrored()
+                && hasFailedDisk(claimant, context)
+                && !hasFailedDisk(state.primary(), context)
+                && ServerEligibility.canGoSolo(context.view(), state.primary());
+    }
+
+    private static boolean hasFailedDisk(RunRight runRight, VmDecisionContext context) {
+        return context.view()
+                .server(runRight.server())
+                .flatMap(server -> server.worstUnhealthyComponent(Component.Kind.DISK))
+                .filter(disk -> disk.health() == Component.Health.FAILED)
+                .isPresent();
+    }
+
+    private static boolean isCurrentPair(Lockstep state, RunRight replica, RunRight peer) {
+        return (replica.equals(state.primary()) && peer.equals(state.secondary()))
+                || (replica.equals(state.secondary()) && peer.equals(state.primary()));
+    }
+
+    private static Decision<VmEvent, VmAction> onPrimaryFailed(
+            Lockstep state, VmDecisionContext context, VmInput input, String reason) {
+        if (ServerEligibility.canGoSolo(context.view(), state.secondary())) {
+            return failover(state, context, state.secondary(), reason).build();
+        }
+        boolean areBothServersLost =
+                RunRights.isServerLost(input, state.primary()) && !ServerEligibility.isIncarnationLive(context.view(), state.secondary());
+        if (!areBothServersLost) {
+            return VmDecisionBuilder.ignored(
+                    "%s, and %s is not responding; will retry".formatted(reason, state.secondary()));
+        }
+        // The secondary may still be running, but its output was never unblocked.
+        var builder =
+                new VmDecisionBuilder(context, state)
+                        .add(
+                                new VmEvent.PairLost(
+                                        context.at(),
+                                        state.primary(),
+                                        state.secondary(),
+                                        "both servers are down"))
+                        .addAction(new VmAction.StopReplica(state.secondary(), true));
+        if (VmRunning.whenRunning((VmState.Running) builder.state(), context, input)
+                instanceof Accepted<VmEvent, VmAction> accepted) {
+            builder.addAll(accepted);
+        }
+        return builder.build();
+    }
+
+    /** Lets the winner continue alone after a failure, and opens a failover report. */
+    private static VmDecisionBuilder failover(Lockstep state, VmDecisionContext context, RunRight winner, String reason) {
+        var builder = new VmDecisionBuilder(context, state);
+        VmRecovery.beginFailover(builder, state.primary(), reason, false);
+        return goSolo(builder.addReportStep(reason), winner, loser(state, winner), reason);
+    }
+
+    /** Lets the winner continue alone without counting a failover, because nothing has failed. */
+    private static VmDecisionBuilder plannedFailover(Lockstep state, VmDecisionContext context, RunRight winner, String reason) {
+        var builder = new VmDecisionBuilder(context, state);
+        VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
+        return goSolo(builder.addReportStep(reason), winner, loser(state, winner), reason);
+    }
+
+    static VmDecisionBuilder goSolo(VmDecisionBuilder builder, RunRight winner, RunRight loser, String reason) {
+        return recordWinner(
+                builder.addReportStep(
+                                "selected %s to continue alone; the instance on %s is outdated"
+                                        .formatted(winner.server(), loser.server()))
+                        .addAction(new VmAction.GoSolo(winner, loser)),
+                winner,
+                loser,
+                reason);
+    }
+
+    private static VmDecisionBuilder recordWinner(VmDecisionBuilder builder, RunRight winner, RunRight loser, String reason) {
+        return builder.add(new VmEvent.SoloGranted(builder.context().at(), winner, loser, reason))
+                .addAction(new VmAction.StopReplica(loser, true));
+    }
+
+    private static Decision<VmEvent, VmAction> evacuateIfNeeded(Lockstep state, VmDecisionContext context) {
+        return EvacuationPolicy.survivingReplica(state, context.view())
+                .filter(survivor -> ServerEligibility.canGoSolo(context.view(), survivor))
+                .map(survivor ->
+                        survivor.equals(state.secondary())
+                                ? handOver(state, context, false)
+                                : plannedFailover(
+                                                state,
+                                                context,
+                                                survivor,
+                                                EvacuationPolicy.departureReason(state.vm(), state.secondary(), context.view()))
+                                        .build())
+                .orElseGet(() -> VmDecisionBuilder.ignored("running in lockstep"));
+    }
+
+    static Decision<VmEvent, VmAction> switchover(Present state, VmDecisionContext context) {
+        return state instanceof Lockstep lockstep && ServerEligibility.canGoSolo(context.view(), lockstep.secondary())
+                ? handOver(lockstep, context, true)
+                : rejectSwitchover(state);
+    }
+
+    private static Decision<VmEvent, VmAction> rejectSwitchover(Present state) {
+        return new Rejected<>(
+                Reason.CONFLICT,
+                "Cannot switch over VM '%s' because it is not running in lockstep on two servers"
+                        .formatted(state.vm().spec().name()));
+    }
+
+    /**
+     * Forces a checkpoint before the secondary takes over. Otherwise, a connection opened since the
+     * last checkpoint could hang at a later failover. No event is stored, so a failure during the
+     * wait is handled normally.
+     */
+    private static Decision<VmEvent, VmAction> handOver(Lockstep state, VmDecisionContext context, boolean userRequested) {
+        return ServerEligibility.canGoSolo(context.view(), state.primary())
+                ? new VmDecisionBuilder(context, state)
+                        .addAction(new VmAction.ForceCheckpoint(state.primary(), state.secondary(), userRequested))
+                        .addAction(
+                                new VmAction.ScheduleHandOver(
+                                        CHECKPOINT_TIMEOUT, state.primary(), state.secondary(), userRequested))
+                        .build()
+                : plannedFailover(state, context, state.secondary(), handOverReason(state, context, userRequested)).build();
+    }
+
+    private static String handOverReason(Lockstep state, VmDecisionContext context, boolean userRequested) {
+        return userRequested ? "switchover requested" : EvacuationPolicy.departureReason(state.vm(), state.primary(), context.view());
+    }
+
+    private static boolean shouldEvacuatePrimary(Lockstep state, VmDecisionContext context) {
+        return EvacuationPolicy.survivingReplica(state, context.view()).filter(state.secondary()::equals).isPresent();
+    }
+
+    /**
+     * Splits a pair that is no longer needed. Any other pending change proceeds once the winner
+     * runs alone.
+     */
+    static VmDecisionBuilder leaveLockstep(VmDecisionBuilder builder, Lockstep state) {
+        return selectWinner(builder.context(), state)
+                .map(winner ->
+                        goSolo(builder, winner, loser(state, winner), "the secondary is no longer needed"))
+                .orElse(builder);
+    }
+
+    static VmDecisionBuilder killBoth(VmDecisionBuilder builder, Lockstep state) {
+        return selectWinner(builder.context(), state)
+                .map(winner -> {
+                    recordWinner(builder, winner, loser(state, winner), "killing both instances");
+                    return stopReplica(builder, winner, true);
+                })
+                .orElse(builder);
+    }
+
+    static VmDecisionBuilder stopReplica(VmDecisionBuilder builder, RunRight runRight, boolean kill) {
+        return builder.add(
+                        new VmEvent.StopBegan(
+                                builder.context().at(), runRight, kill, false, "requested by the user"))
+                .addAction(new VmAction.StopReplica(runRight, kill));
+    }
+
+    private static Optional<RunRight> selectWinner(VmDecisionContext context, Lockstep state) {
+        return ServerEligibility.canGoSolo(context.view(), state.primary())
+                ? Optional.of(state.primary())
+                : Optional.of(state.secondary())
+                        .filter(secondary -> ServerEligibility.canGoSolo(context.view(), secondary));
+    }
+
+    private static RunRight loser(Lockstep state, RunRight winner) {
+        return winner.equals(state.primary()) ? state.secondary() : state.primary();
+    }
+
+    // --- Continuing alone ---
+
+    static Decision<VmEvent, VmAction> whenGoingSolo(GoingSolo state, VmDecisionContext context, VmInput input) {
+        var builder = new VmDecisionBuilder(context, state);
+        return switch (input) {
+            case VmInput.SoloDone(var winner, var loser, var timings)
+                    when winner.equals(state.winner()) && loser.equals(state.loser()) ->
+                    onSoloDone(VmRecovery.recordTimings(builder, winner, timings), winner).build();
+            case VmInput.ReplicaGone(var runRight, var cause, var detail)
+                    when runRight.equals(state.winner()) ->
+                    VmRecovery.onReplicaExited(builder, runRight, cause, detail).build();
+            case VmInput.GuestPanicked(var runRight) when runRight.equals(state.winner()) ->
+                    VmRecovery.killForRestart(builder, runRight, "guest kernel panic", false).build();
+            case VmInput.LockstepGuestPoweredOff(var runRight) when runRight.equals(state.winner()) ->
+                    VmGuest.terminateAfterPowerOff(builder, runRight).build();
+            case VmInput.DiskFailed(var runRight, var disk, var reason) when runRight.equals(state.winner()) ->
+                    VmRecovery.killForRestart(
+                                    builder, runRight, "disk %s failed: %s".formatted(disk, reason), true)
+                            .build();
+            default -> VmRecovery.handleServerLoss(state, state.winner(), context, input);
+        };
+    }
+
+    private static VmDecisionBuilder onSoloDone(VmDecisionBuilder builder, RunRight winner) {
+        var context = builder.context();
+        builder.addReportStep("resumed on %s with memory intact".formatted(winner.server()))
+                .add(new VmEvent.SoloReached(context.at(), winner));
+        builder.vm()
+                .failover()
+                .ifPresent(failover ->
+                        builder.add(
+                                new VmEvent.FailoverEnded(
+                                        context.at(), failover.completedOn(winner.server(), context.at()))));
+        return builder.vm().shouldRun() || DiskJobs.mustDeferChanges(builder)
+                ? SecondServerSearch.advance(builder)
+                : stopReplica(
+                        builder,
+                        winner,
+                        builder.vm().deleting() || builder.vm().intent().revert().isPresent());
+    }
+
+    // --- Tracking losers until they terminate ---
+
+    /**
+     * Adds a {@code LoserEnded} event to the decision if the input proves that a loser has
+     * terminated.
+     */
+    static Decision<VmEvent, VmAction> recordTerminatedLosers(
+            Present oldState, VmDecisionContext context, VmInput input, Decision<VmEvent, VmAction> decision) {
+        var events =
+                decision instanceof Accepted<VmEvent, VmAction> accepted
+                        ? accepted.events()
+                        : List.<VmEvent>of();
+        var builder = new VmDecisionBuilder(context, oldState);
+        events.forEach(builder::add);
+        if (!(builder.state() instanceof Present newState)) {
+            return decision;
+        }
+        if (newState instanceof VmState.FailingOver && decision instanceof Decision.Ignored) {
+            var terminatedPeer =
+                    newState.vm().terminatingReplicas().stream()
+                            .filter(runRight -> RunRights.provesTermination(input, runRight))
+                            .findFirst();
+            if (terminatedPeer.isPresent()) {
+                return new Accepted<>(List.of(), List.of(new VmAction.ScheduleVouchExpiry(terminatedPeer.get())));
+            }
+        }
+        var terminatedLosers =
+                newState.vm().terminatingReplicas().stream().filter(runRight -> isLoserTerminated(newState, input, runRight)).toList();
+        if (terminatedLosers.isEmpty() || decision instanceof Decision.Rejected) {
+            return decision;
+        }
+        if (decision instanceof Accepted<VmEvent, VmAction> accepted) {
+            accepted.actions().forEach(builder::addAction);
+        }
+        for (var runRight : terminatedLosers) {
+            builder.add(new VmEvent.LoserEnded(context.at(), runRight, WireNames.of(input.getClass())))
+                    .addAction(new VmAction.Release(runRight.server(), runRight.epoch()));
+        }
+        if (builder.state() instanceof Stopped stopped
+                && stopped.vm().deleting()
+                && stopped.vm().terminatingReplicas().isEmpty()) {
+            builder.add(new VmEvent.VmDeleted(context.at(), stopped.vm().epoch()));
+        }
+        return builder.build();
+    }
+
+    /** Returns the actions to repeat for each loser until its termination is confirmed. */
+    static List<VmAction> pendingActions(Vm vm) {
+        var actions = new ArrayList<VmAction>();
+        for (var runRight : vm.terminatingReplicas()) {
+            actions.add(new VmAction.StopReplica(runRight, true));
+            actions.add(new VmAction.CheckIncarnation(runRight.server(), runRight.incarnation()));
+        }
+        return actions;
+    }
+
+    /**
+     * Returns whether a loser counts as terminated. Its output is blocked permanently, so the loss
+     * of its server is normally sufficient. Stronger proof is needed until the winner confirms that
+     * it runs alone. Before then, the loser could still vouch for the winner, that is, keep the
+     * winner running after its server's lease has expired.
+     */
+    private static boolean isLoserTerminated(Present state, VmInput input, RunRight runRight) {
+        return switch (state) {
+            case VmState.FailingOver _ ->
+                    input instanceof VmInput.PeerVouchExpired(var peer) && peer.equals(runRight);
+            case GoingSolo _, VmState.Stopping _ -> RunRights.provesTermination(input, runRight);
+            default -> RunRights.isTerminatedOrLost(input, runRight);
+        };
+    }
+
+    /** Returns the reason if the input reports a failure of the given replica. */
+    static Optional<String> failureReason(VmInput input, RunRight runRight) {
+        return switch (input) {
+            case VmInput.ReplicaGone(var terminated, var cause, var detail) when terminated.equals(runRight) ->
+                    Optional.of(VmRecovery.describe(cause, detail));
+            case VmInput.ReplicaStartFailed(var failed, var reason, _, _) when failed.equals(runRight) ->
+                    Optional.of(reason);
+            case VmInput.GuestPanicked(var panicked) when panicked.equals(runRight) ->
+                    Optional.of("guest kernel panic");
+            case VmInput.DiskFailed(var failed, var disk, var reason) when failed.equals(runRight) ->
+                    Optional.of("disk %s failed: %s".formatted(disk, reason));
+            case VmInput.ReplicaHung(var hung, var reason) when hung.equals(runRight) -> Optional.of(reason);
+            default ->
+                    RunRights.isServerLost(input, runRight)
+                            ? Optional.of("server " + runRight.server() + " is down")
+                            : Optional.empty();
+        };
+    }
+}

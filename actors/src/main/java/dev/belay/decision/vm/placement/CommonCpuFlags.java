@@ -1,0 +1,94 @@
+package dev.belay.decision.vm.placement;
+
+import dev.belay.decision.CpuIdentity;
+import dev.belay.decision.QemuInfo;
+import dev.belay.model.spec.CpuFlags;
+import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.spec.VmSpec;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Chooses a VM's CPU flags so that the VM can run on all of its eligible servers. */
+public final class CommonCpuFlags {
+    /**
+     * These flags add CPU state that changes between lockstep checkpoints. That combination is
+     * untested with Windows.
+     */
+    private static final List<String> FLAGS_EXCLUDED_IN_LOCKSTEP = List.of("hv-synic", "hv-stimer");
+
+    private final VmSpec spec;
+    private final List<CpuIdentity> reportedCpus;
+    private final boolean haveAllServersReported;
+
+    /**
+     * Creates the chooser for a VM.
+     * @param servers each eligible server's report, or empty if it has not reported
+     */
+    public CommonCpuFlags(VmSpec spec, List<Optional<QemuInfo>> servers) {
+        this.spec = spec;
+        this.reportedCpus =
+                servers.stream()
+                        .flatMap(Optional::stream)
+                        .map(qemu -> CpuIdentity.parse(qemu.cpu()))
+                        .toList();
+        this.haveAllServersReported = reportedCpus.size() == servers.size();
+    }
+
+    /**
+     * Returns the flags for {@code cpuFlags: auto}. Spectre mitigations are added only if all
+     * servers have reported, because any CPU may lack them. Hyper-V enlightenments (paravirtual
+     * features for Windows) depend only on the kernel, so missing reports are tolerated for them.
+     */
+    public List<String> automaticFlags() {
+        var enlightenments =
+                CpuFlags.HYPER_V.stream()
+                        .filter(_ -> spec.guestOs() == GuestOs.WINDOWS)
+                        .filter(flag ->
+                                spec.level() != ProtectionLevel.SYSTEM || !FLAGS_EXCLUDED_IN_LOCKSTEP.contains(flag))
+                        .filter(this::isSupportedEverywhere);
+        return Stream.concat(mitigations().filter(_ -> haveAllServersReported), enlightenments).toList();
+    }
+
+    /**
+     * Returns the VM's flags that at least one server supports, so that a backup can be restored on
+     * different hardware.
+     */
+    public List<String> restorableFlags() {
+        return spec.hardware().flags().stream()
+                .filter(flag ->
+                        reportedCpus.isEmpty()
+                                || reportedCpus.stream().anyMatch(cpu -> cpu.flags().contains(flag)))
+                .toList();
+    }
+
+    public Optional<String> warning() {
+        return !haveAllServersReported
+                        && mitigations().findAny().isPresent()
+                        && mitigations().noneMatch(spec.hardware().flags()::contains)
+                ? Optional.of(
+                        "The VM has no CPU flags for Spectre mitigations, and Belay cannot choose them while a server is down. When all servers are up, set cpuFlags: none and then cpuFlags: auto.")
+                : Optional.empty();
+    }
+
+    /**
+     * Returns the mitigation flags that all servers support. The result is empty if the VM uses the
+     * host CPU, which already includes them. It is also empty if the VM uses the server's
+     * configured CPU model, because that setting takes precedence.
+     */
+    private Stream<String> mitigations() {
+        return CpuFlags.ALL.stream()
+                .filter(_ ->
+                        spec.hardware().cpu().filter(cpu -> !cpu.matches("host|max")).isPresent())
+                .filter(this::isSupportedEverywhere)
+                .filter(flag ->
+                        reportedCpus.stream()
+                                .allMatch(
+                                        cpu -> CpuFlags.mitigations(cpu.vendor()).contains(flag)));
+    }
+
+    private boolean isSupportedEverywhere(String flag) {
+        return !reportedCpus.isEmpty() && reportedCpus.stream().allMatch(cpu -> cpu.flags().contains(flag));
+    }
+}

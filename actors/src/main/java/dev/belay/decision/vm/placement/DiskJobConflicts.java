@@ -1,0 +1,103 @@
+package dev.belay.decision.vm.placement;
+
+import dev.belay.decision.DiskJob;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.PairPurpose;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/**
+ * Resolves conflicts between a {@link DiskJob} and a planned change that would abort it: a
+ * migration, an evacuation, a level change, a resize or a stop. A change waits for a running job,
+ * and a new job is refused while a change is pending. Failure handling never waits.
+ */
+public final class DiskJobConflicts {
+    private DiskJobConflicts() {}
+
+    /**
+     * Returns whether planned changes have to wait for a job. A migration away from unhealthy
+     * hardware does not count as planned.
+     */
+    public static boolean mustDeferChanges(VmState state, ClusterView view) {
+        if (!(state instanceof VmState.Present present) || present.vm().jobs().isEmpty()) {
+            return false;
+        }
+        var vm = present.vm();
+        boolean isUnhealthy =
+                RunRights.current(state)
+                        .flatMap(runRight -> view.worstUnhealthyComponent(runRight.server(), vm.spec()))
+                        .isPresent();
+        boolean willBeKilled = vm.deleting() || vm.intent().revert().isPresent();
+        return vm.diskLender().isEmpty() && !willBeKilled && !(isUnhealthy && vm.shouldRun());
+    }
+
+    /** Describes the jobs that are delaying a planned change, if any. */
+    public static Optional<String> describeBlockingJobs(VmState.Present state, ClusterView view) {
+        if (!mustDeferChanges(state, view)) {
+            return Optional.empty();
+        }
+        boolean isEvacuating =
+                RunRights.current(state).filter(runRight -> view.isInMaintenance(runRight.server())).isPresent();
+        return isEvacuating || plannedChange(state, view).isPresent()
+                ? Optional.of(describeJobs(state.vm()))
+                : Optional.empty();
+    }
+
+    public static String describeJobs(Vm vm) {
+        return vm.jobs().stream()
+                .map(DiskJob::title)
+                .distinct()
+                .collect(Collectors.joining(" and "));
+    }
+
+    /** Returns why a new job must be refused, or empty if it may begin. */
+    public static Optional<String> jobRejectionReason(VmState.Present state, ClusterView view) {
+        return plannedChange(state, view)
+                .map(change ->
+                        "The %s of VM '%s' is pending or in progress; try again when it has finished"
+                                .formatted(change, state.vm().spec().name()));
+    }
+
+    /** Returns the name of the planned change that is pending or in progress. */
+    public static Optional<String> plannedChange(VmState.Present state, ClusterView view) {
+        var vm = state.vm();
+        if (RunRights.isDownOrFailingOver(state) || vm.diskLender().isPresent()) {
+            return Optional.empty();
+        }
+        if (!vm.shouldRun()) {
+            return Optional.of("shutdown");
+        }
+        if (vm.isGrowing() && RunRights.secondary(state).isPresent()) {
+            return Optional.of("disk resize");
+        }
+        if (isMigrating(state, view)) {
+            return Optional.of("migration");
+        }
+        if (vm.mirror().filter(mirror -> view.isInMaintenance(mirror.server())).isPresent()) {
+            return Optional.of("evacuation");
+        }
+        return Optional.of("level change").filter(_ -> isChangingLevel(state, view));
+    }
+
+    private static boolean isMigrating(VmState.Present state, ClusterView view) {
+        return switch (state) {
+            case VmState.Running s -> EvacuationPolicy.isReadyToMigrate(s.vm(), s.runRight(), view);
+            case VmState.Pairing s -> s.purpose() == PairPurpose.MIGRATION;
+            case VmState.Syncing s -> s.purpose() == PairPurpose.MIGRATION;
+            case VmState.Lockstep s -> EvacuationPolicy.survivingReplica(s, view).isPresent();
+            default -> false;
+        };
+    }
+
+    private static boolean isChangingLevel(VmState.Present state, ClusterView view) {
+        var vm = state.vm();
+        return state instanceof VmState.Running s
+                ? vm.needsLockstep()
+                        && vm.mirror().isPresent()
+                        && PairEligibility.hasCandidate(vm, PairPurpose.LOCKSTEP, s.runRight(), view)
+                : state instanceof VmState.Lockstep && !vm.needsLockstep();
+    }
+}

@@ -1,0 +1,197 @@
+package dev.belay.decision.vm.placement;
+
+import dev.belay.decision.Component;
+import dev.belay.decision.Component.Kind;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.server.ServerExplanation;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Decides when and how a VM leaves its server. It leaves if the server is in maintenance, if it
+ * uses an unhealthy component, or if a user requested a migration.
+ *
+ * <p>A VM at protection level SYSTEM normally runs in lockstep on a primary and a secondary server.
+ * It continues on one of them and then gets a new secondary elsewhere. If it runs alone, or both
+ * servers are being evacuated, it gets the new secondary first. A VM at a lower level is
+ * live-migrated, along with any disks that the target cannot access. All of this is transparent to
+ * the guest. If none of it is possible, the VM stays where it is, unless the operator allows it to
+ * be shut down and restarted elsewhere.
+ *
+ * <p>An unhealthy component causes neither a restart nor a migration to an equally unhealthy
+ * server. A secondary or disk mirror on an unhealthy server is kept, because it is better than no
+ * redundancy. VMs do not migrate back when the component recovers.
+ *
+ * <p>Maintenance and health are read from the {@link ClusterView}. A stale view can cause a
+ * needless or delayed migration, but never makes a VM run twice.
+ */
+public final class EvacuationPolicy {
+    /**
+     * After this many failed migrations, a VM gets a disk mirror instead, or is restarted if the
+     * operator allows it. If neither is possible, migration is retried indefinitely. A VM carries
+     * over some failures when it reaches lockstep. This limit must exceed that number, so that at
+     * least one attempt remains.
+     */
+    public static final int MAX_MIGRATION_ATTEMPTS = 5;
+
+    private EvacuationPolicy() {}
+
+    /** Returns whether the VM should be live-migrated, regardless of whether a target exists. */
+    public static boolean shouldMigrate(Vm vm, RunRight runRight, ClusterView view) {
+        return vm.shouldRun()
+                && vm.spec().level() != ProtectionLevel.SYSTEM
+                && !vm.spec().isPinned()
+                && shouldLeave(vm, runRight.server(), view);
+    }
+
+    public static boolean shouldLeave(Vm vm, ServerName server, ClusterView view) {
+        return isDepartureRequested(vm, server, view)
+                || (view.worstUnhealthyComponent(server, vm.spec()).isPresent() && !isProtectedByMirror(vm, server, view));
+    }
+
+    private static boolean isDepartureRequested(Vm vm, ServerName server, ClusterView view) {
+        return view.isInMaintenance(server) || vm.shouldMigrateFrom(server);
+    }
+
+    /**
+     * Returns whether the VM should rely on its mirror instead of migrating. A migration would drop
+     * the mirror first, leaving the only up-to-date disks on the unhealthy server.
+     */
+    private static boolean isProtectedByMirror(Vm vm, ServerName server, ClusterView view) {
+        return vm.mirror().isPresent()
+                && (PairEligibility.areAllDisksMirrored(vm) || unhealthyDisk(server, view).isPresent());
+    }
+
+    public static Optional<Component> unhealthyDisk(ServerName server, ClusterView view) {
+        return view.server(server)
+                .flatMap(serverView -> serverView.worstUnhealthyComponent(Kind.DISK).or(() -> serverView.worstUnhealthyComponent(Kind.DRIVE)));
+    }
+
+    public static boolean isReadyToMigrate(Vm vm, RunRight runRight, ClusterView view) {
+        return shouldMigrate(vm, runRight, view)
+                && vm.secondarySearch().failures() < MAX_MIGRATION_ATTEMPTS
+                && PairEligibility.hasCandidate(vm, PairPurpose.MIGRATION, runRight, view);
+    }
+
+    /**
+     * Returns the lockstep replica that continues alone, or empty if the pair stays intact. If both
+     * servers are being evacuated and a third server has capacity, the primary continues and gets a
+     * new secondary there. An unhealthy component splits the pair only if the component is on the
+     * primary's server.
+     */
+    public static Optional<RunRight> survivingReplica(Lockstep state, ClusterView view) {
+        boolean primaryMustLeave = isDepartureRequested(state.vm(), state.primary().server(), view);
+        boolean secondaryMustLeave = isDepartureRequested(state.vm(), state.secondary().server(), view);
+        if (primaryMustLeave && secondaryMustLeave) {
+            return Optional.of(state.primary()).filter(_ -> hasThirdServerWithCapacity(state, view));
+        }
+        if (primaryMustLeave == secondaryMustLeave) {
+            return Optional.of(state.secondary()).filter(_ -> isSecondaryHealthier(state, view));
+        }
+        return Optional.of(primaryMustLeave ? state.secondary() : state.primary());
+    }
+
+    private static boolean isSecondaryHealthier(Lockstep state, ClusterView view) {
+        var primaryServer = view.server(state.primary().server());
+        var secondaryServer = view.server(state.secondary().server());
+        return view.disarmPeriod().isEmpty()
+                && primaryServer.isPresent()
+                && secondaryServer.isPresent()
+                && PairEligibility.isTargetHealthier(state.vm(), primaryServer.get(), secondaryServer.get());
+    }
+
+    /**
+     * Returns whether a third server has enough unclaimed memory for a secondary. Without it,
+     * splitting the pair would only lose redundancy.
+     */
+    public static boolean hasThirdServerWithCapacity(Lockstep state, ClusterView view) {
+        return PairEligibility.candidates(state.vm(), PairPurpose.LOCKSTEP, view, state.primary(), List.of())
+                .anyMatch(server ->
+                        server.freeMiB()
+                                >= PairEligibility.secondaryMiB(state.vm().spec(), PairPurpose.LOCKSTEP)
+                                        + VmPriority.claimedMiB(state.vm().spec(), server, view));
+    }
+
+    /**
+     * Returns whether the sync's target server is in maintenance or too unhealthy to keep the
+     * secondary. Aborting the sync loses nothing, because the secondary is not usable yet.
+     */
+    public static boolean isSyncTargetUnsuitable(Syncing state, ClusterView view) {
+
+        var primaryServer = view.server(state.primary().server());
+        var secondaryServer = view.server(state.secondary().server());
+        return view.isInMaintenance(state.secondary().server())
+                || (primaryServer.isPresent()
+                        && secondaryServer.isPresent()
+                        && PairEligibility.healthRefusal(state.vm(), state.purpose(), primaryServer.get(), secondaryServer.get())
+                                .isPresent());
+    }
+
+    public static String departureReason(Vm vm, RunRight replica, ClusterView view) {
+        var server = replica.server();
+        if (vm.shouldMigrateFrom(server)) {
+            return "migration requested to server " + vm.migrationTarget().orElseThrow();
+        }
+        return view.isInMaintenance(server)
+                ? departureReason(server)
+                : view.worstUnhealthyComponent(server, vm.spec())
+                        .map(component ->
+                                "on server %s, %s".formatted(server, ServerExplanation.unhealthyReason(component)))
+                        .orElseGet(() -> "migrating away from server " + server);
+    }
+
+    public static String departureReason(RunRight replica) {
+        return departureReason(replica.server());
+    }
+
+    public static String departureReason(ServerName server) {
+        return ServerExplanation.maintenanceReason(server);
+    }
+
+    /**
+     * Returns why the VM should restart on another server after its process has terminated. The
+     * result is empty if the previous server is still suitable, or if no other server can host the
+     * VM.
+     */
+    public static Optional<String> reasonToRestartElsewhere(Vm vm, RunRight lastRunRight, ClusterView view) {
+        var reason =
+                view.isInMaintenance(lastRunRight.server())
+                        ? Optional.of(ServerExplanation.maintenanceReason(lastRunRight.server()))
+                        : view.worstUnhealthyComponent(lastRunRight.server(), vm.spec()).map(ServerExplanation::unhealthyReason);
+        return reason.filter(_ -> findRestartTarget(vm, lastRunRight, view).isPresent());
+    }
+
+    /**
+     * Returns another server that has enough unclaimed memory for the VM. A running VM is stopped
+     * for a restart only if such a server exists.
+     */
+    public static Optional<ServerView> findRestartTarget(Vm vm, RunRight runRight, ClusterView view) {
+        if (view.disarmPeriod().isPresent() || vm.spec().isPinned()) {
+            return Optional.empty();
+        }
+        var spec = vm.spec();
+        var currentServer = view.server(runRight.server());
+        return ServerEligibility.rankServers(spec, view)
+                .filter(server -> !server.name().equals(runRight.server()))
+                .filter(server ->
+                        currentServer.flatMap(source -> PairEligibility.healthRefusal(vm, PairPurpose.MIGRATION, source, server))
+                                .isEmpty())
+                .filter(server -> ServerEligibility.hasUpToDateDisks(vm, server.name()))
+                .filter(server ->
+                        ServerEligibility.refusal(
+                                        vm,
+                                        spec.memoryMiB() + VmPriority.claimedMiB(spec, server, view),
+                                        server,
+                                        List.of())
+                                .isEmpty())
+                .findFirst();
+    }
+}

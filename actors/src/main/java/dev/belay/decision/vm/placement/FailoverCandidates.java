@@ -1,0 +1,99 @@
+package dev.belay.decision.vm.placement;
+
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.VmSpec;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/** Finds the VMs that a server may have to start if their current server fails. */
+public final class FailoverCandidates {
+    /**
+     * A VM that may fail over to the server.
+     * @param diskConflicts one message per disk file that another VM is already using
+     */
+    public record Candidate(VmSpec vm, List<String> diskConflicts) {
+        public Candidate {
+            diskConflicts = List.copyOf(diskConflicts);
+        }
+    }
+
+    private FailoverCandidates() {}
+
+    public static List<Candidate> of(ServerName server, Collection<Present> vms) {
+        var writersByPath = writersByPath(server, vms);
+        return vms.stream()
+                .filter(state -> state.vm().spec().placement().allows(server))
+                .filter(state -> state.vm().spec().adopted().isPresent() || mayTakeOver(server, state))
+                .map(state -> new Candidate(specToCheck(state.vm()), diskConflicts(state.vm().spec(), writersByPath)))
+                .toList();
+    }
+
+    private static boolean mayTakeOver(ServerName server, Present state) {
+        return state.vm().shouldRun()
+                && ServerEligibility.hasUpToDateDisks(state.vm(), server)
+                && !isOn(server, RunRights.current(state))
+                && !(state instanceof VmState.Lockstep && isOn(server, RunRights.secondary(state)));
+    }
+
+    /**
+     * Returns the spec whose prerequisites the server checks. An adopted (libvirt-launched) VM is
+     * checked even by servers that have no copy of its disks (see {@link StartReadiness}). Its
+     * unneeded base images are omitted, so that those servers do not report them as missing.
+     */
+    private static VmSpec specToCheck(Vm vm) {
+        return vm.spec().adopted().isPresent()
+                ? vm.diskHistory().withoutUnneededImages(vm.spec())
+                : vm.spec();
+    }
+
+    private static boolean isOn(ServerName server, Optional<RunRight> runRight) {
+        return runRight.filter(replica -> replica.server().equals(server)).isPresent();
+    }
+
+    /**
+     * Maps disk paths to the VM that may be writing to them. Covers only the files that this server
+     * can access.
+     */
+    private static Map<String, VmName> writersByPath(ServerName server, Collection<Present> vms) {
+        var writersByPath = new HashMap<String, VmName>();
+        for (var state : vms) {
+            var runRight = RunRights.current(state);
+            if (runRight.isPresent()) {
+                writableFileDisks(state.vm().spec())
+                        .filter(disk -> disk.kind() == DiskKind.SHARED || isOn(server, runRight))
+                        .flatMap(disk -> disk.path().stream())
+                        .forEach(path -> writersByPath.putIfAbsent(path, state.vm().spec().name()));
+            }
+        }
+        return writersByPath;
+    }
+
+    private static Stream<DiskSpec> writableFileDisks(VmSpec spec) {
+        return spec.disks().stream().filter(disk -> !disk.kind().isMade() && !disk.readOnly());
+    }
+
+    private static List<String> diskConflicts(VmSpec spec, Map<String, VmName> writersByPath) {
+        return writableFileDisks(spec)
+                .flatMap(disk ->
+                        disk.path().stream()
+                                .filter(path ->
+                                        !writersByPath.getOrDefault(path, spec.name())
+                                                .equals(spec.name()))
+                                .map(path ->
+                                        "VM '%s' is already using the file for disk '%s' (%s)."
+                                                .formatted(writersByPath.get(path), disk.name(), path)))
+                .toList();
+    }
+}

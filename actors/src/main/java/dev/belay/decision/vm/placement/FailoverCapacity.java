@@ -1,0 +1,102 @@
+package dev.belay.decision.vm.placement;
+
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.cluster.ClusterView.Shortage;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/**
+ * Checks whether all VMs of a server could restart elsewhere if that server failed. As in a real
+ * failover, VMs are placed in priority order, and each placement reduces the free memory. The
+ * running time must stay below quadratic in the number of VMs.
+ */
+public final class FailoverCapacity {
+    private static final int MAX_LISTED_VMS = 5;
+
+    private static final Comparator<Present> PLACEMENT_ORDER =
+            Comparator.comparingInt((Present state) -> -state.vm().spec().priority())
+                    .thenComparingInt(state -> -state.vm().spec().memoryMiB())
+                    .thenComparing(state -> name(state).value());
+
+    private FailoverCapacity() {}
+
+    /**
+     * Returns the VMs that could fail over individually, but would lack memory if all VMs of their
+     * server failed over together.
+     */
+    public static Map<VmName, Shortage> shortages(ClusterView view, Collection<Present> vms) {
+        var byServer =
+                new TreeMap<ServerName, List<Present>>(Comparator.comparing(ServerName::value));
+        for (var state : vms) {
+            // A lockstep secondary already has its memory reserved.
+            if (state.vm().shouldRun() && !(state instanceof Lockstep)) {
+                RunRights.current(state)
+                        .ifPresent(runRight ->
+                                byServer.computeIfAbsent(runRight.server(), _ -> new ArrayList<>())
+                                        .add(state));
+            }
+        }
+        var shortages = new HashMap<VmName, Shortage>();
+        byServer.forEach((server, hostedVms) -> shortages.putAll(simulateFailure(server, hostedVms, view)));
+        return shortages;
+    }
+
+    private static Map<VmName, Shortage> simulateFailure(
+            ServerName failedServer, List<Present> vms, ClusterView view) {
+        var refusals = List.of(new PlacementRefusal(failedServer, "already down", true));
+        var shortages = new HashMap<VmName, Shortage>();
+        var placedVms = new ArrayList<VmName>();
+        var remainingView = view;
+        for (var state : vms.stream().sorted(PLACEMENT_ORDER).toList()) {
+            var target = ServerEligibility.bestServerAllowingQuarantine(state.vm(), remainingView, refusals);
+            if (target.isPresent()) {
+                placedVms.add(name(state));
+                remainingView = withMemoryReserved(remainingView, target.get(), state.vm().spec().memoryMiB());
+            } else if (ServerEligibility.bestServerAllowingQuarantine(state.vm(), view, refusals).isPresent()) {
+                shortages.put(
+                        name(state),
+                        new Shortage(
+                                placedVms.subList(0, Math.min(MAX_LISTED_VMS, placedVms.size())),
+                                Math.max(0, placedVms.size() - MAX_LISTED_VMS),
+                                missingMiB(state, remainingView, refusals)));
+            }
+        }
+        return shortages;
+    }
+
+    private static ClusterView withMemoryReserved(ClusterView view, ServerName server, int reservedMiB) {
+        return new ClusterView(
+                view.servers().stream()
+                        .map(serverView ->
+                                serverView.name().equals(server)
+                                        ? serverView.withFreeMemory(serverView.freeMiB() - reservedMiB)
+                                        : serverView)
+                        .toList());
+    }
+
+    private static int missingMiB(Present state, ClusterView remainingView, List<PlacementRefusal> refusals) {
+        int neededMiB = state.vm().spec().memoryMiB();
+        return remainingView.servers().stream()
+                .filter(server -> ServerEligibility.canStartIgnoringQuarantine(state.vm(), server.withFreeMemory(neededMiB), refusals))
+                .mapToInt(ServerView::freeMiB)
+                .map(freeMiB -> neededMiB - freeMiB)
+                .min()
+                .orElse(neededMiB);
+    }
+
+    private static VmName name(Present state) {
+        return state.vm().spec().name();
+    }
+}

@@ -1,0 +1,314 @@
+package dev.belay.decision.vm.placement;
+
+import dev.belay.decision.Component.Health;
+import dev.belay.decision.Component.Kind;
+import dev.belay.decision.CpuIdentity;
+import dev.belay.decision.QemuInfo;
+import dev.belay.decision.QemuVersions;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.server.ServerExplanation;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.PairPurpose;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.spec.VmSpec;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * Determines whether a server can become a running VM's lockstep secondary, migration target or
+ * disk mirror. The first two receive QEMU's internal state and resume the guest, so they need a
+ * compatible QEMU and CPU. A mirror has no such requirements.
+ */
+public final class PairEligibility {
+    /** A secondary holds the guest's memory twice: the current state and the last checkpoint. */
+    private static final int SECONDARY_MEMORY_FACTOR = 2;
+
+    private PairEligibility() {}
+
+    /** Returns the memory that the second server has to reserve for the VM. */
+    public static int secondaryMiB(VmSpec spec, PairPurpose purpose) {
+        return switch (purpose) {
+            case LOCKSTEP -> SECONDARY_MEMORY_FACTOR * spec.memoryMiB();
+            case MIRROR -> 0;
+            case MIGRATION -> spec.memoryMiB();
+        };
+    }
+
+    public static boolean hasCandidate(Vm vm, PairPurpose purpose, RunRight runRight, ClusterView view) {
+        return candidates(vm, purpose, view, runRight, List.of()).findAny().isPresent();
+    }
+
+    /** Returns the servers that appear eligible for this purpose, best first. */
+    public static Stream<ServerView> candidates(
+            Vm vm, PairPurpose purpose, ClusterView view, RunRight runRight, List<PlacementRefusal> priorRefusals) {
+        var source = view.server(runRight.server());
+        if (sourceRefusal(purpose, runRight.server(), source).isPresent()) {
+            return Stream.empty();
+        }
+        Predicate<ServerView> isEligible =
+                server -> refusal(vm, purpose, view, source.orElseThrow(), server, priorRefusals).isEmpty();
+        var otherServers =
+                ServerEligibility.rankServers(vm.spec(), view)
+                        .filter(server -> !server.name().equals(runRight.server()))
+                        .toList();
+        var eligibleServers = otherServers.stream().filter(isEligible).toList();
+        // Quarantined servers are the last resort.
+        return eligibleServers.isEmpty()
+                ? otherServers.stream()
+                        .filter(ServerView::quarantined)
+                        .map(ServerView::withoutQuarantine)
+                        .filter(isEligible)
+                : eligibleServers.stream();
+    }
+
+    public static List<PlacementRefusal> refusals(
+            Vm vm, PairPurpose purpose, ClusterView view, RunRight runRight, List<PlacementRefusal> priorRefusals) {
+        var source = view.server(runRight.server());
+        return sourceRefusal(purpose, runRight.server(), source)
+                .map(List::of)
+                .orElseGet(() ->
+                        view.servers().stream()
+                                .filter(server -> !server.name().equals(runRight.server()))
+                                .sorted(Comparator.comparing(server -> server.name().value()))
+                                .flatMap(server ->
+                                        refusal(
+                                                vm,
+                                                purpose,
+                                                view,
+                                                source.orElseThrow(),
+                                                server,
+                                                priorRefusals)
+                                                .stream())
+                                .toList());
+    }
+
+    /**
+     * Returns why {@code server} is not eligible for this purpose.
+     * @param source the server that runs the VM
+     */
+    public static Optional<PlacementRefusal> refusal(
+            Vm vm,
+            PairPurpose purpose,
+            ClusterView view,
+            ServerView source,
+            ServerView server,
+            List<PlacementRefusal> priorRefusals) {
+        int neededMiB = secondaryMiB(vm.spec(), purpose);
+        return wrongTargetRefusal(vm, purpose, server)
+                .or(() ->
+                        ServerEligibility.refusal(
+                                vm,
+                                neededMiB,
+                                isOnlyPossibleMirror(vm, purpose, view)
+                                        ? server.withMissingPrerequisites(Map.of(vm.spec().name(), ""))
+                                        : server,
+                                priorRefusals))
+                .or(() -> targetRefusal(vm.spec(), purpose, source, server))
+                .or(() -> tscScalingRefusal(vm.spec(), purpose, view.servers(), source, server))
+                .or(() -> healthRefusal(vm, purpose, source, server))
+                .or(() ->
+                        view.disarmPeriod()
+                                .map(disarmPeriod -> new PlacementRefusal(server.name(), disarmPeriod.describe(), false)))
+                .or(() -> VmPriority.priorityRefusal(vm.spec(), neededMiB, server, view));
+    }
+
+    /**
+     * Returns whether an adopted (libvirt-launched) VM has only one possible mirror server. A disk
+     * copy there is worth having even if that server's libvirt cannot start the VM.
+     */
+    private static boolean isOnlyPossibleMirror(Vm vm, PairPurpose purpose, ClusterView view) {
+        return purpose == PairPurpose.MIRROR
+                && vm.spec().adopted().isPresent()
+                && view.servers().size() == 2;
+    }
+
+    /** Rules out every server except the requested migration target. Mirrors are exempt. */
+    private static Optional<PlacementRefusal> wrongTargetRefusal(Vm vm, PairPurpose purpose, ServerView server) {
+        return vm.migrationTarget()
+                .filter(target -> purpose != PairPurpose.MIRROR && !target.equals(server.name()))
+                .map(target ->
+                        new PlacementRefusal(
+                                server.name(), "the VM is migrating to server " + target, false));
+    }
+
+    /**
+     * Returns a refusal in two cases: the VM has mirrored disks and the target's storage has
+     * failed, or the VM is leaving an unhealthy server and the target is no healthier.
+     */
+    static Optional<PlacementRefusal> healthRefusal(
+            Vm vm, PairPurpose purpose, ServerView source, ServerView target) {
+        var worstComponent = target.worstUnhealthyComponent(vm.spec());
+        if (worstComponent.isEmpty()) {
+            return Optional.empty();
+        }
+        var failedDisk =
+                target.worstUnhealthyComponent(Kind.DISK)
+                        .filter(component -> component.health() == Health.FAILED && vm.spec().isMirrored());
+        if (failedDisk.isPresent()) {
+            return failedDisk.map(component -> new PlacementRefusal(target.name(), ServerExplanation.unhealthyReason(component), false));
+        }
+        boolean isLeavingUnhealthyServer =
+                purpose == PairPurpose.MIGRATION
+                        && source.maintenance().isEmpty()
+                        && source.worstUnhealthyComponent(vm.spec()).isPresent();
+        return worstComponent.filter(_ -> isLeavingUnhealthyServer && !isTargetHealthier(vm, source, target))
+                .map(component ->
+                        new PlacementRefusal(
+                                target.name(),
+                                "also unhealthy: " + ServerExplanation.unhealthyReason(component),
+                                false));
+    }
+
+    static boolean isTargetHealthier(Vm vm, ServerView source, ServerView target) {
+        return ServerEligibility.worstHealth(vm.spec(), target).compareTo(ServerEligibility.worstHealth(vm.spec(), source))
+                < 0;
+    }
+
+    /**
+     * Returns whether the guest could continue on a mirror after a local storage failure. A single
+     * storage daemon serves all of the VM's disks, so they fail together, and each needs a copy.
+     */
+    public static boolean areAllDisksMirrored(Vm vm) {
+        return vm.spec().disks().stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED);
+    }
+
+    /**
+     * Returns a refusal if the VM's current server cannot be paired with any target.
+     * @param server empty if the server's status is unknown, in which case compatibility cannot be
+     * checked
+     */
+    static Optional<PlacementRefusal> sourceRefusal(
+            PairPurpose purpose, ServerName name, Optional<ServerView> server) {
+        return server.map(source -> qemuProblem(purpose, source))
+                .orElse(Optional.of("the server's status is not known yet"))
+                .map(reason -> new PlacementRefusal(name, "the VM is running there, but " + reason, false));
+    }
+
+    /** Returns why the target's QEMU or CPU cannot receive a VM from the source. */
+    static Optional<PlacementRefusal> targetRefusal(
+            VmSpec spec, PairPurpose purpose, ServerView source, ServerView target) {
+        if (spec.runsOnXen()) {
+            return Optional.of(
+                    new PlacementRefusal(target.name(), "Xen guests cannot be live-migrated", false));
+        }
+        return qemuProblem(purpose, target)
+                .or(() ->
+                        purpose == PairPurpose.MIRROR
+                                ? Optional.empty()
+                                : incompatibility(spec, purpose, source, target))
+                .map(reason -> new PlacementRefusal(target.name(), reason, false));
+    }
+
+    private static Optional<String> qemuProblem(PairPurpose purpose, ServerView server) {
+        if (purpose == PairPurpose.MIRROR) {
+            return Optional.empty();
+        }
+        if (server.qemu().isEmpty()) {
+            return Optional.of("the server has not reported its QEMU version yet");
+        }
+        return purpose == PairPurpose.LOCKSTEP ? server.qemu().get().lockstepProblem() : Optional.empty();
+    }
+
+    private static Optional<String> incompatibility(
+            VmSpec spec, PairPurpose purpose, ServerView source, ServerView target) {
+        var sourceQemu = source.qemu().orElseThrow();
+        var targetQemu = target.qemu().orElseThrow();
+        if (spec.adopted().isPresent()) {
+            // Only the host CPU needs a check: libvirt pins the machine type, and rejects a target
+            // that lacks a named CPU model.
+            return spec.hardware()
+                    .cpu()
+                    .filter(_ ->
+                            !CpuIdentity.parse(sourceQemu.cpu())
+                                    .hostFeatureHash()
+                                    .equals(CpuIdentity.parse(targetQemu.cpu()).hostFeatureHash()))
+                    .map(_ ->
+                            "has other CPU features than %s, and the VM uses the host's CPU (choose a named CPU model in libvirt)"
+                                    .formatted(source.name()));
+        }
+        boolean isMigration = purpose == PairPurpose.MIGRATION;
+        boolean isUpgrade = isMigration && QemuVersions.isNewer(targetQemu.version(), sourceQemu.version());
+        if (!isUpgrade && !sourceQemu.version().equals(targetQemu.version())) {
+            return Optional.of(
+                    "has QEMU %s but %s has %s, and %s"
+                            .formatted(
+                                    targetQemu.version(),
+                                    source.name(),
+                                    sourceQemu.version(),
+                                    isMigration
+                                            ? "a VM cannot migrate to an older version"
+                                            : "the versions must match"));
+        }
+        var model = spec.hardware().cpu().orElseGet(() -> CpuIdentity.parse(sourceQemu.cpu()).model());
+        if (!QemuVersions.canMigrate(sourceQemu.version(), targetQemu.version(), model)) {
+            return Optional.of(
+                    "has QEMU %s but %s has %s, and CPU model %s may differ between them (stop and start the VM instead)"
+                            .formatted(targetQemu.version(), source.name(), sourceQemu.version(), model));
+        }
+        // A newer QEMU has a newer default machine type, but the VM keeps its own type, so an
+        // upgrade is exempt.
+        if (!isUpgrade && !sourceQemu.machine().equals(targetQemu.machine())) {
+            return Optional.of(
+                    "uses machine type %s but %s uses %s, and the types must match (belay.qemu.machine)"
+                            .formatted(targetQemu.machine(), source.name(), sourceQemu.machine()));
+        }
+        if (!sourceQemu.accelerator().equals(targetQemu.accelerator())) {
+            return Optional.of(
+                    "uses accelerator %s but %s uses %s, and the accelerators must match (belay.qemu.accel, /dev/kvm)"
+                            .formatted(targetQemu.accelerator(), source.name(), sourceQemu.accelerator()));
+        }
+        // The guest detects its CPU only at boot, so the CPU must not change while it runs.
+        var sourceCpu = CpuIdentity.parse(sourceQemu.cpu());
+        var nativeTargetCpu = CpuIdentity.parse(targetQemu.cpu());
+        var targetCpu = isMigration ? nativeTargetCpu.afterMigrationFrom(sourceCpu) : nativeTargetCpu;
+        return spec.hardware()
+                .cpu()
+                .map(cpu -> targetCpu.differenceFrom(sourceCpu, source.name(), cpu))
+                .orElseGet(() -> targetCpu.differenceFrom(sourceCpu, source.name()))
+                .or(() ->
+                        targetCpu.unsupportedFlags(spec.hardware().flags())
+                                .map("lacks the VM's CPU flags "::concat));
+    }
+
+    /**
+     * Prevents a later mismatch of the time stamp counter (TSC) rate. On a target that scales its
+     * TSC, the guest keeps its original rate. The guest could then migrate to a third server that
+     * has the target's rate but cannot scale. That mismatch would go unnoticed, because only the
+     * servers' rates are compared.
+     */
+    static Optional<PlacementRefusal> tscScalingRefusal(
+            VmSpec spec,
+            PairPurpose purpose,
+            Collection<ServerView> servers,
+            ServerView source,
+            ServerView target) {
+        if (purpose != PairPurpose.MIGRATION || spec.adopted().isPresent()) {
+            return Optional.empty();
+        }
+        var targetCpu = cpu(target);
+        return servers.stream()
+                .filter(_ -> targetCpu.scalesTsc() && !targetCpu.hasSameTscRate(cpu(source)))
+                .filter(server -> spec.placement().allows(server.name()))
+                .filter(server -> !cpu(server).scalesTsc() && cpu(server).hasSameTscRate(targetCpu))
+                .findFirst()
+                .map(server ->
+                        new PlacementRefusal(
+                                target.name(),
+                                "has another CPU clock rate (TSC), which %1$s shares but cannot scale, so a later move there would upset the guest's clock (exclude %1$s with placement.only)"
+                                        .formatted(server.name()),
+                                false));
+    }
+
+    private static CpuIdentity cpu(ServerView server) {
+        return CpuIdentity.parse(server.qemu().map(QemuInfo::cpu).orElse(CpuIdentity.DEFAULT_MODEL));
+    }
+}

@@ -1,0 +1,192 @@
+package dev.belay.decision.vm.placement;
+
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.FieldError;
+import dev.belay.model.spec.NicSpec;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.VmSpec;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+
+/**
+ * Detects disk files and MAC addresses that another VM already uses. Such conflicts typically arise
+ * when a spec is copied.
+ */
+public final class ResourceConflicts {
+    private ResourceConflicts() {}
+
+    /**
+     * The resources that a VM uses.
+     * @param servers the servers that may hold the VM's local disks; empty for any server
+     */
+    public record VmResources(VmSpec spec, Set<ServerName> servers) {
+        /**
+         * Omits the disks if the VM is stopped. Another VM may then use those disks, for example to
+         * repair them.
+         */
+        public static VmResources of(Present vm) {
+            var resources = of(vm.vm());
+            return vm instanceof Stopped
+                    ? new VmResources(resources.spec().withDisks(List.of()), resources.servers())
+                    : resources;
+        }
+
+        private static VmResources of(Vm vm) {
+            return vm.upToDateServers().isEmpty() ? of(vm.spec()) : new VmResources(vm.spec(), vm.upToDateServers());
+        }
+
+        public static VmResources of(VmSpec spec) {
+            return new VmResources(spec, Set.copyOf(spec.placement().only()));
+        }
+    }
+
+    /**
+     * Returns the fields of the spec that conflict with other VMs.
+     * @param displayName formats a VM's name for a message, or hides it if the user may not see
+     * that VM
+     */
+    public static List<FieldError> validate(
+            VmSpec spec, Collection<VmResources> others, Function<VmName, String> displayName) {
+        var servers = Set.copyOf(spec.placement().only());
+        var errors = new ArrayList<FieldError>();
+        for (var other : others) {
+            if (other.spec().name().equals(spec.name())) {
+                continue;
+            }
+            for (int i = 0; i < spec.disks().size(); i++) {
+                for (var otherDisk : other.spec().disks()) {
+                    diskConflict(servers, spec.disks().get(i), other, otherDisk)
+                            .map(new FieldPath("disks[%d].path".formatted(i))::error)
+                            .ifPresent(errors::add);
+                }
+            }
+            for (int i = 0; i < spec.nics().size(); i++) {
+                var ownNic = spec.nics().get(i);
+                if (other.spec().nics().stream().anyMatch(nic -> hasSameMacAndBridge(ownNic, nic))) {
+                    errors.add(
+                            new FieldError(
+                                    "nics[%d].mac".formatted(i),
+                                    "%s already uses %s on %s, and a duplicate would disrupt both VMs' traffic. Choose another MAC address, or omit it to generate one"
+                                            .formatted(
+                                                    displayName.apply(other.spec().name()),
+                                                    ownNic.mac(),
+                                                    ownNic.bridge())));
+                }
+            }
+        }
+        return errors;
+    }
+
+    /** Returns another VM that uses a disk of {@code vm}. Stopped VMs are ignored. */
+    public static Optional<VmName> findVmUsingDisksOf(Vm vm, Collection<Present> vms) {
+        var resources = VmResources.of(vm);
+        return vms.stream()
+                .map(VmResources::of)
+                .filter(other -> usesDiskOf(resources, other))
+                .map(other -> other.spec().name())
+                .findFirst();
+    }
+
+    /** Returns a warning for each stopped VM that shares a disk with this spec. */
+    public static List<String> warnings(VmSpec spec, Collection<Present> vms) {
+        return vms.stream()
+                .filter(Stopped.class::isInstance)
+                .map(vm -> VmResources.of(vm.vm()))
+                .filter(other -> usesDiskOf(VmResources.of(spec), other))
+                .map(other ->
+                        "This VM uses a disk of the stopped VM '%s', which cannot start while the disk is in use"
+                                .formatted(other.spec().name()))
+                .toList();
+    }
+
+    private static boolean usesDiskOf(VmResources resources, VmResources other) {
+        return !other.spec().name().equals(resources.spec().name())
+                && resources.spec().disks().stream()
+                        .anyMatch(ownDisk ->
+                                other.spec().disks().stream()
+                                        .anyMatch(otherDisk ->
+                                                diskConflict(resources.servers(), ownDisk, other, otherDisk)
+                                                        .isPresent()));
+    }
+
+    private record FieldPath(String field) {
+        FieldError error(String reason) {
+            return new FieldError(field, reason);
+        }
+    }
+
+    /** Different bridges count as separate networks, so a MAC address may appear on both. */
+    private static boolean hasSameMacAndBridge(NicSpec nic, NicSpec other) {
+        return nic.bridge().equals(other.bridge()) && nic.mac().equalsIgnoreCase(other.mac());
+    }
+
+    private static Optional<String> diskConflict(
+            Set<ServerName> servers, DiskSpec ownDisk, VmResources other, DiskSpec otherDisk) {
+        if (!isSameFile(ownDisk, otherDisk)
+                || !(ownDisk.writesToPath() || otherDisk.writesToPath())
+                || !canAccessSameFile(servers, ownDisk, other, otherDisk)) {
+            return Optional.empty();
+        }
+        var name = other.spec().name();
+        if (ownDisk.writesToPath() && otherDisk.writesToPath()) {
+            return Optional.of(
+                    "VM '%s' already uses this disk, and two writers would corrupt it. Use another file"
+                            .formatted(name));
+        }
+        // A mirrored disk reads its base image only while the disk is created.
+        if (ownDisk.kind() == DiskKind.MIRRORED || otherDisk.kind() == DiskKind.MIRRORED) {
+            return Optional.empty();
+        }
+        return Optional.of(
+                ownDisk.writesToPath()
+                        ? "VM '%s' reads this file and would see corrupt data if this VM wrote to it. Use another file or a copy"
+                                .formatted(name)
+                        : "VM '%s' writes to this file, so this VM would see corrupt data. Use another file or a copy"
+                                .formatted(name));
+    }
+
+    private static boolean isSameFile(DiskSpec disk, DiskSpec other) {
+        return disk.path().isPresent()
+                && disk.path()
+                        .map(ResourceConflicts::normalizePath)
+                        .equals(other.path().map(ResourceConflicts::normalizePath));
+    }
+
+    /** Returns the segments of a path, with {@code .} and {@code ..} resolved. */
+    private static List<String> normalizePath(String path) {
+        var segments = new ArrayList<String>();
+        for (var segment : path.split("/", -1)) {
+            if (segment.equals("..")) {
+                if (!segments.isEmpty()) {
+                    segments.removeLast();
+                }
+            } else if (!segment.isEmpty() && !segment.equals(".")) {
+                segments.add(segment);
+            }
+        }
+        return segments;
+    }
+
+    /**
+     * Returns whether equal paths can refer to the same file. On different servers they do so only
+     * if the storage is shared.
+     */
+    private static boolean canAccessSameFile(
+            Set<ServerName> servers, DiskSpec ownDisk, VmResources other, DiskSpec otherDisk) {
+        return ownDisk.kind() == DiskKind.SHARED
+                || otherDisk.kind() == DiskKind.SHARED
+                || servers.isEmpty()
+                || other.servers().isEmpty()
+                || !Collections.disjoint(servers, other.servers());
+    }
+}

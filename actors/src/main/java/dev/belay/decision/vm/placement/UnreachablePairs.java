@@ -1,0 +1,90 @@
+package dev.belay.decision.vm.placement;
+
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * Detects lockstep pairs (one VM running on two servers) in which neither server responds. The two
+ * replicas may still be running, because they can keep each other alive without contact with the
+ * cluster (safety.md 14). No other server has the VM's disks. Fencing either server would therefore
+ * kill a running guest without enabling a restart.
+ */
+public final class UnreachablePairs {
+    private UnreachablePairs() {}
+
+    /**
+     * Returns whether an unresponsive server hosts at least one unreachable pair and no other VMs.
+     * VMs that have only a disk mirror on the server are ignored.
+     * @param isPeerUnreachable tests whether the peer's server is unresponsive and has not
+     * restarted
+     */
+    public static boolean hostsOnlyUnreachablePairs(
+            ServerState.Live server, Function<VmName, VmState> vms, Predicate<RunRight> isPeerUnreachable) {
+        var hostedVms =
+                server.reservations().keySet().stream()
+                        .map(vms)
+                        .filter(vm -> !hostsMirrorOf(server.server(), vm))
+                        .toList();
+        return !hostedVms.isEmpty() && hostedVms.stream().allMatch(vm -> isInUnreachablePair(server.server(), vm, isPeerUnreachable));
+    }
+
+    /**
+     * Returns whether the server holds the VM's disk mirror. A mirror is no reason to fence its
+     * server, because the VM can drop an unresponsive mirror without fencing.
+     */
+    private static boolean hostsMirrorOf(ServerState.Server server, VmState vm) {
+        return vm instanceof VmState.Present present
+                && present.vm()
+                        .mirror()
+                        .filter(mirror -> RunRights.isHeldBy(mirror, server.name(), server.incarnation()))
+                        .isPresent();
+    }
+
+    private static boolean isInUnreachablePair(
+            ServerState.Server server, VmState vm, Predicate<RunRight> isPeerUnreachable) {
+        return vm instanceof Lockstep pair
+                && pair.vm().spec().isMirrored()
+                && members(pair)
+                        .anyMatch(member -> RunRights.isHeldBy(member, server.name(), server.incarnation()))
+                && peer(pair, server.name()).filter(isPeerUnreachable).isPresent();
+    }
+
+    private static Optional<RunRight> peer(Lockstep pair, ServerName server) {
+        return members(pair).filter(member -> !member.server().equals(server)).findFirst();
+    }
+
+    private static Stream<RunRight> members(Lockstep pair) {
+        return Stream.of(pair.primary(), pair.secondary());
+    }
+
+    /**
+     * Returns whether the server hosts a current or terminating member of the VM's pair. The peer
+     * may be keeping such a member alive.
+     */
+    public static boolean hasPairMemberOn(VmState vm, ServerName server) {
+        return vm instanceof VmState.Present present
+                && present.vm().spec().isMirrored()
+                && Stream.concat(
+                                vm instanceof Lockstep pair ? members(pair) : Stream.empty(),
+                                present.vm().terminatingReplicas().stream())
+                        .anyMatch(member -> member.server().equals(server));
+    }
+
+    public static boolean isUnreachable(Lockstep pair, ClusterView view) {
+        return members(pair)
+                .allMatch(member ->
+                        view.server(member.server())
+                                .filter(ClusterView.ServerView::acceptsWork)
+                                .isEmpty());
+    }
+}

@@ -1,5 +1,0 @@
-/** Status texts for a VM: its state, the cause, and what the operator can do. */
-@NullMarked
-package dev.belay.decision.vm.words;
-
-import org.jspecify.annotations.NullMarked;

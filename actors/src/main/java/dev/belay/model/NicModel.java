@@ -1,9 +1,0 @@
-package dev.belay.model;
-
-/** The NIC model that is presented to the guest. */
-public enum NicModel {
-    VIRTIO,
-    E1000E,
-    E1000,
-    RTL8139
-}

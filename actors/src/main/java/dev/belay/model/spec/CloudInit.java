@@ -1,0 +1,31 @@
+package dev.belay.model.spec;
+
+import dev.belay.model.VmName;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The configuration that cloud-init applies at a guest's first boot.
+ * @param hostname defaults to the VM's name
+ * @param sshKeys the authorized keys, each in the format of a {@code .pub} file
+ * @param userData a cloud-config document or a script
+ * @param instance the instance ID; cloud-init runs once per ID. Defaults to the VM's name
+ */
+public record CloudInit(
+        Optional<String> hostname,
+        List<String> sshKeys,
+        Optional<String> userData,
+        Optional<String> instance) {
+    public CloudInit {
+        sshKeys = List.copyOf(sshKeys);
+    }
+
+    /**
+     * Returns a copy whose instance ID defaults to the name under which the VM first booted. This
+     * keeps cloud-init from running again when the VM has a new name.
+     */
+    public CloudInit withDefaultInstanceId(VmName originalName) {
+        return new CloudInit(
+                hostname, sshKeys, userData, instance.or(() -> Optional.of(originalName.value())));
+    }
+}

@@ -1,0 +1,98 @@
+package dev.belay.model.spec;
+
+import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Determines the bus slots of a VM's disks, CD drives and NICs. A device's default slot follows
+ * from its position in the specification, and {@link VmSpec#slots} holds any overrides. Existing
+ * VMs depend on the defaults, so the defaults must never change.
+ */
+public final class Slots {
+    /** A group of devices that share slot numbers. */
+    public enum Bus {
+        VIRTIO(16),
+        SATA(6),
+        NIC(4);
+
+        private final int size;
+
+        Bus(int size) {
+            this.size = size;
+        }
+
+        public static Bus of(DiskBus bus) {
+            return bus == DiskBus.SATA ? SATA : VIRTIO;
+        }
+
+        public int size() {
+            return size;
+        }
+    }
+
+    /**
+     * A device that occupies a slot.
+     * @param listName the VM spec's list for this kind of device: "disks", "cdroms" or "nics"
+     * @param index the device's position in that list
+     * @param id the device's name or MAC address
+     */
+    public record Device(String listName, int index, String id, Bus bus, int defaultSlot) {
+        /**
+         * Returns the device's key in {@link VmSpec#slots}, which is its path in the specification.
+         */
+        public String key() {
+            return listName + "[" + index + "]";
+        }
+
+        public int slotIn(VmSpec spec) {
+            return spec.slots().getOrDefault(key(), defaultSlot);
+        }
+
+        public boolean isSameAs(Device other) {
+            return listName.equals(other.listName) && id.equals(other.id) && bus == other.bus;
+        }
+    }
+
+    private Slots() {}
+
+    public static Device disk(VmSpec spec, int index) {
+        var disk = spec.disks().get(index);
+        var bus = Bus.of(disk.bus());
+        return new Device(
+                "disks", index, disk.name(), bus, bus == Bus.SATA ? countSataDisks(spec, index) : index);
+    }
+
+    public static Device cdrom(VmSpec spec, int index) {
+        int port = countSataDisks(spec, spec.disks().size()) + index;
+        return new Device("cdroms", index, spec.cdroms().get(index).name(), Bus.SATA, port);
+    }
+
+    public static Device nic(VmSpec spec, int index) {
+        return new Device("nics", index, spec.nics().get(index).mac(), Bus.NIC, index);
+    }
+
+    /** Returns the disks that the guest sees. */
+    public static Stream<Device> disks(VmSpec spec) {
+        return IntStream.range(0, spec.disks().size())
+                .filter(i -> !spec.disks().get(i).isInternal())
+                .mapToObj(i -> disk(spec, i));
+    }
+
+    public static Stream<Device> cdroms(VmSpec spec) {
+        return IntStream.range(0, spec.cdroms().size()).mapToObj(i -> cdrom(spec, i));
+    }
+
+    public static List<Device> devices(VmSpec spec) {
+        var nics = IntStream.range(0, spec.nics().size()).mapToObj(i -> nic(spec, i));
+        return Stream.concat(Stream.concat(disks(spec), cdroms(spec)), nics).toList();
+    }
+
+    private static int countSataDisks(VmSpec spec, int endIndex) {
+        return (int)
+                spec.disks().stream()
+                        .limit(endIndex)
+                        .filter(disk -> disk.bus() == DiskBus.SATA)
+                        .count();
+    }
+}

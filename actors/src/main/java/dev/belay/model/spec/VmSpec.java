@@ -1,0 +1,245 @@
+package dev.belay.model.spec;
+
+import dev.belay.model.WireName;
+import dev.belay.model.VmName;
+import io.soabase.recordbuilder.core.RecordBuilder;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * The specification of a VM, as requested by the user. The parts that are visible to the guest are
+ * fixed while the VM runs. Some settings concern lockstep, in which a secondary copy of the VM runs
+ * on another server and is synchronized at checkpoints.
+ *
+ * <p>Add any new record component at the end, and give it a default in {@link #of}. VMs that
+ * predate the component get that default, so it must never change. See docs/developer/recipes.md
+ * for the remaining steps.
+ * @param priority 0 to 1000; higher priorities are placed first when capacity is short
+ * @param latencyBudgetMillis the longest time that the guest's packets may wait for the next
+ * lockstep checkpoint; if empty, the servers' setting applies
+ * @param guestAgent whether the VM has a channel to the guest agent
+ * @param screen whether the guest has a graphics card, a keyboard and a mouse. A request may leave
+ * it empty; a stored VM with an empty value predates this setting
+ * @param guestOs determines the clock and CPU settings
+ * @param firmware UEFI needs a different machine type and keeps its variables in guest memory, so
+ * they survive a lockstep failover but not a cold start. With Secure Boot they are stored on a disk
+ * @param cloudInit the configuration for the guest's first boot
+ * @param secureBoot2023 whether each start adds Microsoft's 2023 certificates if they are missing.
+ * New VMs already have them
+ * @param vapic whether the VM has the option ROM that speeds up 32-bit Windows XP and 2003. With
+ * KVM, that ROM forces a secondary to page in its memory again after each checkpoint. If empty, the
+ * VM predates this setting and has the ROM
+ * @param after the VMs that should be up before this VM boots
+ * @param adopted present if libvirt launches the VM, in which case the domain definition determines
+ * the virtual hardware
+ * @param slots see {@link Slots}. In a request, the slots that the user chose
+ * @param bootOrder names of disks and CD drives; see {@link BootOrder}
+ * @param bootOnce the CD drive to boot from, for the next start only
+ */
+@RecordBuilder
+public record VmSpec(
+        VmName name,
+        int cpus,
+        int memoryMiB,
+        Optional<KernelBoot> boot,
+        List<DiskSpec> disks,
+        List<NicSpec> nics,
+        ProtectionLevel level,
+        Placement placement,
+        int priority,
+        Optional<Integer> latencyBudgetMillis,
+        ShutdownPolicy shutdown,
+        boolean guestAgent,
+        Optional<Boolean> screen,
+        @WireName("system") GuestOs guestOs,
+        List<CdromSpec> cdroms,
+        Firmware firmware,
+        Optional<CloudInit> cloudInit,
+        CloudNetwork cloudNetwork,
+        boolean secureBoot2023,
+        Optional<Boolean> vapic,
+        Hardware hardware,
+        Optional<String> description,
+        List<String> tags,
+        List<VmName> after,
+        Optional<AdoptedDomain> adopted,
+        Map<String, Integer> slots,
+        List<String> bootOrder,
+        Optional<String> bootOnce)
+        implements VmSpecBuilder.With {
+    public VmSpec {
+        disks = List.copyOf(disks);
+        nics = List.copyOf(nics);
+        cdroms = List.copyOf(cdroms);
+        tags = List.copyOf(tags);
+        after = List.copyOf(after);
+        slots = Map.copyOf(slots);
+        bootOrder = List.copyOf(bootOrder);
+    }
+
+    /** Returns a spec with defaults for everything except the name and the memory size. */
+    public static VmSpec of(VmName name, int memoryMiB) {
+        return new VmSpec(
+                name,
+                1,
+                memoryMiB,
+                Optional.empty(),
+                List.of(),
+                List.of(),
+                ProtectionLevel.RESTART,
+                Placement.ANYWHERE,
+                100,
+                Optional.empty(),
+                ShutdownPolicy.DEFAULT,
+                false,
+                Optional.empty(),
+                GuestOs.LINUX,
+                List.of(),
+                Firmware.BIOS,
+                Optional.empty(),
+                CloudNetwork.NONE,
+                false,
+                Optional.empty(),
+                Hardware.LEGACY,
+                Optional.empty(),
+                List.of(),
+                List.of(),
+                Optional.empty(),
+                Map.of(),
+                List.of(),
+                Optional.empty());
+    }
+
+    /**
+     * Returns a copy with the management settings of {@code other}. These settings affect only
+     * Belay's decisions and are invisible to the guest. They can therefore change while the guest
+     * runs, and need no support from a server.
+     */
+    public VmSpec withManagementSettingsOf(VmSpec other) {
+        return withLevel(other.level)
+                .withDescription(other.description)
+                .withTags(other.tags)
+                .withAfter(other.after)
+                .withPriority(other.priority)
+                .withShutdown(new ShutdownPolicy(other.shutdown.onPowerOff(), shutdown.seconds()));
+    }
+
+    public VmSpec atLevel(ProtectionLevel newLevel) {
+        return withLevel(newLevel);
+    }
+
+    /** Returns whether the VM has at least one mirrored disk. */
+    public boolean isMirrored() {
+        return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.MIRRORED);
+    }
+
+    public boolean runsOnXen() {
+        return adopted.filter(domain -> domain.driver() == AdoptedDomain.Driver.XEN).isPresent();
+    }
+
+    public boolean usesFastPath() {
+        return disks.stream().anyMatch(DiskSpec::fastPath);
+    }
+
+    public boolean usesVhost() {
+        return nics.stream().anyMatch(NicSpec::vhost);
+    }
+
+    public boolean hasVapic() {
+        return vapic.orElse(true);
+    }
+
+    /**
+     * Returns a copy with the existing VM's {@link #vapic} value, unless this spec explicitly
+     * changes the setting.
+     */
+    public VmSpec withDefaultVapicOf(VmSpec existing) {
+        return withVapic(vapic.filter(requested -> requested != existing.hasVapic()).or(existing::vapic));
+    }
+
+    /** Sets the hardware, and adds or removes the disk that stores the TPM's state. */
+    public VmSpec withResolvedHardware(Hardware resolved) {
+        var keptDisks = disks.stream().filter(disk -> resolved.hasTpm() || !disk.isTpm());
+        var addedDisks =
+                Stream.of(DiskSpec.TPM_STATE).filter(_ -> resolved.hasTpm() && tpmDiskIndex().isEmpty());
+        return withHardware(resolved).withDisks(Stream.concat(keptDisks, addedDisks).toList());
+    }
+
+    /** Returns the index of the disk that stores the TPM's state, or empty if the VM has no TPM. */
+    public Optional<Integer> tpmDiskIndex() {
+        return mirroredDiskIndexes().stream().filter(i -> disks.get(i).isTpm()).findFirst();
+    }
+
+    public boolean hasScreen() {
+        return screen.orElse(false);
+    }
+
+    /**
+     * Returns the VM's disk files, base images and ISOs, each as a path or a {@code
+     * ClusterImage#reference}.
+     */
+    public Stream<String> files() {
+        return Stream.concat(
+                disks.stream().flatMap(disk -> disk.path().stream()),
+                cdroms.stream().flatMap(drive -> drive.image().stream()));
+    }
+
+    public List<Integer> mirroredDiskIndexes() {
+        return IntStream.range(0, disks.size())
+                .filter(i -> disks.get(i).kind() == DiskKind.MIRRORED)
+                .boxed()
+                .toList();
+    }
+
+    /**
+     * Returns the indexes of the disks that lockstep rolls back at a takeover: all but the TPM's.
+     */
+    public List<Integer> checkpointedDiskIndexes() {
+        return IntStream.range(0, disks.size()).filter(i -> !disks.get(i).isTpm()).boxed().toList();
+    }
+
+    /**
+     * Returns the index of the disk that stores the UEFI variables, or empty without Secure Boot.
+     */
+    public Optional<Integer> flashDiskIndex() {
+        return mirroredDiskIndexes().stream().filter(i -> disks.get(i).isFlash()).findFirst();
+    }
+
+    public Optional<String> address() {
+        return addresses().findFirst();
+    }
+
+    /** Returns the guest IP addresses that the user specified. */
+    public Stream<String> addresses() {
+        return Stream.concat(
+                nics.stream().flatMap(nic -> nic.address().stream()), cloudNetwork.ip().stream());
+    }
+
+    /**
+     * Sets {@link CloudNetwork#refreshNetwork} if that value is empty and the VM uses cloud-init.
+     */
+    public VmSpec withDefaultNetworkRefresh(Optional<Boolean> refresh) {
+        return cloudInit.isEmpty() || cloudNetwork.refreshNetwork().isPresent()
+                ? this
+                : withCloudNetwork(
+                        new CloudNetwork(
+                                refresh,
+                                cloudNetwork.networkConfig(),
+                                cloudNetwork.address(),
+                                cloudNetwork.gateway(),
+                                cloudNetwork.dns()));
+    }
+
+    /** Returns whether a local disk restricts the VM to a single server. */
+    public boolean isPinned() {
+        return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.LOCAL);
+    }
+
+    /** Returns whether the VM, once it has run, has disks that exist only on certain servers. */
+    public boolean hasPersistentLocalDisks() {
+        return isMirrored() || isPinned();
+    }
+}

@@ -1,0 +1,56 @@
+package dev.belay.cluster.liveness;
+
+import dev.belay.cluster.DisarmCountdown;
+import dev.belay.cluster.NodeDirectory;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.model.Incarnation;
+import dev.belay.model.ServerName;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class ApiExposureTrackerTest {
+    private static final Node ALPHA =
+            new Node(new ServerName("alpha"), Role.SERVER, "127.0.0.1", 1, true, "");
+    private static final Node BRAVO =
+            new Node(new ServerName("bravo"), Role.SERVER, "127.0.0.1", 1, true, "");
+
+    @Test
+    void tracksWhetherApiOfEachNodeIsOpenToEveryone() throws IOException {
+        try (var bravo =
+                LivenessPort.open(
+                        "127.0.0.1",
+                        0,
+                        () -> new LivenessPort.StatusReply(BRAVO.name(), "run", new Incarnation(1), 0),
+                        new DisarmCountdown())) {
+            var directory = new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO));
+            var tracker = new ApiExposureTracker(directory, bravo.port(), true);
+            assertThat(tracker.isOpen(ALPHA.name())).contains(true);
+            assertThat(tracker.isOpen(BRAVO.name())).isEmpty();
+
+            awaitExposure(tracker, Optional.of(false));
+            bravo.setApiOpenToAll(true);
+            awaitExposure(tracker, Optional.of(true));
+
+            bravo.close();
+            awaitExposure(tracker, Optional.empty());
+        }
+    }
+
+    /** Polls repeatedly, because a single poll may time out on a busy machine. */
+    private static void awaitExposure(ApiExposureTracker tracker, Optional<Boolean> expected) {
+        await().atMost(Duration.ofSeconds(60))
+                .until(
+                        () -> {
+                            tracker.poll(BRAVO);
+                            return tracker.isOpen(BRAVO.name());
+                        },
+                        expected::equals);
+    }
+}

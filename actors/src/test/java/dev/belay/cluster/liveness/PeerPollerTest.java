@@ -1,0 +1,76 @@
+package dev.belay.cluster.liveness;
+
+import dev.belay.cluster.DisarmCountdown;
+import dev.belay.cluster.NodeDirectory;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.cluster.liveness.PeerPoller.EvictionPolicy;
+import dev.belay.model.Incarnation;
+import dev.belay.model.ServerName;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class PeerPollerTest {
+    private static final Node SELF = node("alpha");
+    private static final Node PEER = node("bravo");
+    private static final String REQUEST = "belay/1 test";
+
+    private static final class Poller extends PeerPoller<String> {
+        private volatile String lastReply = "";
+
+        Poller(int port, EvictionPolicy eviction) {
+            super(new NodeDirectory(SELF.name(), List.of(SELF, PEER)), port, REQUEST, eviction);
+        }
+
+        @Override
+        Optional<String> onReply(ServerName peer, String reply, Duration roundTrip) {
+            lastReply = reply;
+            return Optional.of(reply).filter("valid"::equals);
+        }
+
+        /** Returns false if the reply timed out, as it can on a busy machine. */
+        boolean receives(LivenessPort peer, String reply) {
+            peer.register(REQUEST, _ -> reply);
+            lastReply = "";
+            pollAll();
+            return lastReply.equals(reply);
+        }
+    }
+
+    private static Node node(String name) {
+        return new Node(new ServerName(name), Role.SERVER, "127.0.0.1", 1, true, "");
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "NEVER, true, true",
+        "IF_UNREACHABLE, true, false",
+        "IF_UNREACHABLE_OR_INVALID, false, false"
+    })
+    void failedPollEvictsAccordingToPolicy(
+            EvictionPolicy eviction, boolean keptIfInvalid, boolean keptIfUnreachable)
+            throws IOException {
+        var here = new LivenessPort.StatusReply(PEER.name(), "run", new Incarnation(1), 0);
+        var retry = await().atMost(Duration.ofSeconds(60)).pollDelay(Duration.ZERO);
+        try (var peer = LivenessPort.open("127.0.0.1", 0, () -> here, new DisarmCountdown())) {
+            var poller = new Poller(peer.port(), eviction);
+            retry.until(() -> poller.receives(peer, "valid") && poller.receives(peer, "invalid"));
+            assertThat(poller.cached(PEER.name()).isPresent()).isEqualTo(keptIfInvalid);
+
+            retry.until(() -> poller.receives(peer, "valid"));
+            assertThat(poller.cached(PEER.name())).contains("valid");
+            assertThat(poller.cached(SELF.name())).isEmpty();
+
+            // An oversized reply fails with an IOException, like a lost connection.
+            assertThat(poller.receives(peer, "x".repeat(NodeReport.MAX_LENGTH + 1))).isFalse();
+            assertThat(poller.cached(PEER.name()).isPresent()).isEqualTo(keptIfUnreachable);
+        }
+    }
+}

@@ -1,0 +1,106 @@
+package dev.belay.cluster.liveness;
+
+import dev.belay.cluster.DisarmCountdown;
+import dev.belay.cluster.NodeDirectory;
+import static org.awaitility.Awaitility.await;
+
+import dev.belay.cluster.liveness.VoterShutdownDelay.DelayReason;
+import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.cluster.NodeDirectory.Role;
+import dev.belay.model.Incarnation;
+import dev.belay.model.ServerName;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * A Raft voter delays its shutdown while VMs on other servers still need it for the quorum. In
+ * these tests, alpha is the voter that shuts down.
+ */
+class VoterShutdownDelayTest {
+    private static final Node ALPHA = node("alpha", Role.SERVER, 2);
+    private static final Node BRAVO = node("bravo", Role.SERVER, 3);
+    private static final Node WITNESS = node("witness", Role.WITNESS, 4);
+
+    private final Set<ServerName> serversWithVms = new HashSet<>(Set.of(BRAVO.name()));
+
+    @SuppressWarnings("NullAway.Init")
+    private LivenessPort alpha;
+
+    @SuppressWarnings("NullAway.Init")
+    private LivenessPort bravo;
+
+    @SuppressWarnings("NullAway.Init")
+    private LivenessPort witness;
+
+    @SuppressWarnings("NullAway.Init")
+    private VoterShutdownDelay shutdownDelay;
+
+    private static Node node(String name, Role role, int lastOctet) {
+        return new Node(new ServerName(name), role, "127.0.0." + lastOctet, 1, true, "");
+    }
+
+    @BeforeEach
+    void open() throws IOException {
+        alpha = open(ALPHA, 0);
+        bravo = open(BRAVO, alpha.port());
+        witness = open(WITNESS, alpha.port());
+        shutdownDelay =
+                new VoterShutdownDelay(
+                        new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO, WITNESS)),
+                        serversWithVms::contains,
+                        alpha,
+                        alpha.port());
+        shutdownDelay.announceShutdown();
+    }
+
+    private static LivenessPort open(Node node, int port) throws IOException {
+        return LivenessPort.open(
+                node.address(),
+                port,
+                () -> new LivenessPort.StatusReply(node.name(), "run", new Incarnation(1), 0),
+                new DisarmCountdown());
+    }
+
+    @AfterEach
+    void close() {
+        List.of(alpha, bravo, witness).forEach(LivenessPort::close);
+    }
+
+    @Test
+    void doesNotDelayWhenMajorityRemains() {
+        awaitDelayReason(DelayReason.NONE);
+    }
+
+    @Test
+    void delaysUntilLastGuestHasPoweredOff() {
+        bravo.markShuttingDown();
+        witness.markShuttingDown();
+        awaitDelayReason(DelayReason.GUESTS_POWERING_OFF);
+        serversWithVms.clear();
+        awaitDelayReason(DelayReason.NONE);
+    }
+
+    /** The delay gives the other nodes time to announce that they are shutting down too. */
+    @Test
+    void delaysWhenRunningVmsWouldLoseQuorum() {
+        witness.close();
+        awaitDelayReason(DelayReason.QUORUM_NEEDED);
+        bravo.close();
+        // No remaining server needs the quorum.
+        awaitDelayReason(DelayReason.NONE);
+    }
+
+    /**
+     * Polls until the reason matches. A single check is unreliable: a port that was just closed may
+     * still reply, and an open port may reply late.
+     */
+    private void awaitDelayReason(DelayReason expected) {
+        await().atMost(Duration.ofSeconds(30)).until(shutdownDelay::delayReason, expected::equals);
+    }
+}

@@ -1,0 +1,225 @@
+package dev.belay.decision.vm.lifecycle;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BOTH_UP;
+import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.EVACUATING_BETA;
+import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.MIRROR_ADDRESS;
+import static dev.belay.decision.Samples.ONLY_BETA_UP;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.TARGET_ADDRESS;
+import static dev.belay.decision.Samples.applyEvents;
+import static dev.belay.decision.Samples.context;
+import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.upServer;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.VmInput.Cause;
+import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Placing;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.decision.vm.explanation.VmExplanation.Protection;
+import dev.belay.model.JournalGuard;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.PairPurpose;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests a VM on alpha whose local disk fails. The VM keeps running by using (borrowing) the disk
+ * copy of its mirror on beta, and then migrates to beta.
+ */
+class BorrowedDisksTest {
+    private static final Running MIRRORED =
+            new Running(mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
+    private static final VmInput DISK_FAILED = new VmInput.DiskFailed(ALPHA_REPLICA, "root", "EIO");
+    private static final VmInput TICK = new VmInput.Tick();
+    private static final VmInput GUEST_TRANSFERRED = new VmInput.GuestSent(ALPHA_REPLICA, BETA_REPLICA);
+    private static final VmAction BORROW_DISKS = new VmAction.BorrowDisks(ALPHA_REPLICA, BETA_REPLICA);
+
+    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
+        var decision = VmStateMachine.decide(state, context, input);
+        assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
+        var accepted = (Accepted<VmEvent, VmAction>) decision;
+        VmDecisionInvariants.check(state, input, accepted);
+        return accepted;
+    }
+
+    private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
+        return applyEvents(state, assertAccepted(state, context, input).events());
+    }
+
+    private static VmState stateAfter(VmState state, VmInput input) {
+        return stateAfter(state, BOTH_UP, input);
+    }
+
+    private static Running borrowingState() {
+        return (Running) stateAfter(MIRRORED, DISK_FAILED);
+    }
+
+    private static Syncing migratingState() {
+        return (Syncing) stateAfter(borrowingState(), TICK);
+    }
+
+    private static void assertIgnored(VmState state, VmDecisionContext context, VmInput input) {
+        assertThat(VmStateMachine.decide(state, context, input)).isInstanceOf(Ignored.class);
+    }
+
+    /** The local copy is marked outdated before any further write is acknowledged (safety.md 2). */
+    @Test
+    void borrowsMirrorDisksAfterLocalCopyIsMarkedOutdated() {
+        var decision = assertAccepted(MIRRORED, BOTH_UP, DISK_FAILED);
+        var outdated = new VmEvent.LocalDisksOutdated(AT, ALPHA_REPLICA, BETA_REPLICA, "disk root failed: EIO");
+        assertThat(decision.events()).containsExactly(outdated);
+        assertThat(decision.actions()).containsExactly(BORROW_DISKS);
+        assertThat(outdated.guards())
+                .containsExactly(
+                        new JournalGuard.Grants(ALPHA, I2), new JournalGuard.Grants(BETA, I1));
+        assertThat(borrowingState().vm().upToDateServers()).containsExactly(BETA);
+        assertThat(VmPendingActions.pendingActions(borrowingState())).contains(BORROW_DISKS);
+        assertThat(VmExplanation.of(borrowingState(), BOTH_UP.view()))
+                .contains("without its local disk copy", "mirror on server beta");
+        assertThat(VmExplanation.protection(borrowingState(), BOTH_UP.view())).isEqualTo(Protection.DEGRADED);
+    }
+
+    @Test
+    void borrowsMirrorDisksWhenLocalDiskStalls() {
+        assertThat(stateAfter(MIRRORED, new VmInput.DiskStalled(ALPHA_REPLICA, "timed out")))
+                .isEqualTo(borrowingState());
+        // Without a mirror, the guest can only wait for the disk to respond.
+        assertIgnored(
+                new Running(mirroredVm(), ALPHA_REPLICA), BOTH_UP, new VmInput.DiskStalled(ALPHA_REPLICA, "timed out"));
+    }
+
+    @Test
+    void ignoresFurtherLocalDiskFailures() {
+        assertIgnored(borrowingState(), BOTH_UP, DISK_FAILED);
+        assertIgnored(migratingState(), BOTH_UP, DISK_FAILED);
+    }
+
+    @Test
+    void migratesToMirrorServer() {
+        var decision = assertAccepted(borrowingState(), BOTH_UP, TICK);
+        assertThat(decision.actions())
+                .contains(new VmAction.Reserve(BETA, E8, 1024))
+                .anyMatch(action ->
+                        action instanceof VmAction.PrepareSecondary prepare
+                                && prepare.secondary().equals(BETA_REPLICA)
+                                && prepare.purpose() == PairPurpose.MIGRATION);
+        assertThat(migratingState().stage()).isEqualTo(SyncStage.MIGRATION);
+        assertIgnored(migratingState(), BOTH_UP, new VmInput.SecondaryReady(BETA_REPLICA, MIRROR_ADDRESS));
+        assertThat(
+                        assertAccepted(
+                                        migratingState(),
+                                        BOTH_UP,
+                                        new VmInput.SecondaryReady(BETA_REPLICA, TARGET_ADDRESS))
+                                .actions())
+                .containsExactly(new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, TARGET_ADDRESS));
+        var solo = (GoingSolo) stateAfter(migratingState(), GUEST_TRANSFERRED);
+        assertThat(solo.winner()).isEqualTo(BETA_REPLICA);
+        assertThat(solo.vm().upToDateServers()).containsExactly(BETA);
+        assertThat(solo.vm().mirror()).isEmpty();
+    }
+
+    /** The mirror is the VM's only up-to-date disk copy. */
+    @Test
+    void keepsMirrorWhenMigrationFails() {
+        var syncFailed = new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "no bridge br0");
+        var decision = assertAccepted(migratingState(), BOTH_UP, syncFailed);
+        assertThat(decision.actions())
+                .contains(BORROW_DISKS)
+                .noneMatch(action -> action instanceof VmAction.StopReplica);
+        var running = (Running) applyEvents(migratingState(), decision.events());
+        assertThat(running.vm().diskLender()).contains(BETA_REPLICA);
+        assertThat(running.vm().terminatingReplicas()).isEmpty();
+        assertIgnored(running, BOTH_UP, TICK);
+        assertThat(stateAfter(running, new VmInput.BackOffElapsed(E8))).isInstanceOf(Syncing.class);
+    }
+
+    @Test
+    void keepsBorrowingWhileMirrorServerHasNoCapacity() {
+        var betaFull = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 512));
+        var waiting = (Running) stateAfter(borrowingState(), betaFull, TICK);
+        assertThat(waiting.vm().diskLender()).contains(BETA_REPLICA);
+        assertThat(VmExplanation.of(waiting, betaFull.view())).contains("beta: only 512 MiB");
+        assertIgnored(waiting, betaFull, TICK);
+        assertThat(stateAfter(waiting, TICK)).isInstanceOf(Syncing.class);
+        assertThat(stateAfter(borrowingState(), EVACUATING_BETA, TICK)).isInstanceOf(Running.class);
+    }
+
+    @Test
+    void restartsOnMirrorServerWhenBorrowedDisksDisconnect() {
+        for (var state : List.of(borrowingState(), migratingState())) {
+            for (var loss :
+                    List.of(
+                            new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat"),
+                            new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"))) {
+                var stopping = (Stopping) stateAfter(state, loss);
+                assertThat(stopping.vm().upToDateServers()).containsExactly(BETA);
+                var next = stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "killed"));
+                assertThat(next)
+                        .isInstanceOfSatisfying(
+                                Placing.class,
+                                placing -> assertThat(placing.candidate()).isEqualTo(BETA));
+            }
+        }
+    }
+
+    @Test
+    void onlyMirrorIsUpToDateAfterVmServerIsLost() {
+        var failingOver = stateAfter(borrowingState(), ONLY_BETA_UP, new VmInput.ServerLost(ALPHA, I2, List.of()));
+        assertThat(VmStateMachine.vm(failingOver).upToDateServers()).containsExactly(BETA);
+    }
+
+    /** Once its state has been transferred, the guest never resumes on the source. */
+    @Test
+    void restartsWhenTransferredGuestCannotResumeOnTarget() {
+        assertThat(stateAfter(borrowingState(), GUEST_TRANSFERRED)).isInstanceOf(Stopping.class);
+        assertThat(stateAfter(migratingState(), ONLY_ALPHA_UP, GUEST_TRANSFERRED)).isInstanceOf(Stopping.class);
+        var beta = upServer(BETA, I1, 4096);
+        var unreachableBeta =
+                new ServerView(
+                        BETA,
+                        I1,
+                        true,
+                        false,
+                        false,
+                        false,
+                        false,
+                        4096,
+                        8192,
+                        Optional.empty(),
+                        beta.qemu());
+        // If beta is only unreachable, the VM waits: beta has the guest's complete state and may
+        // respond again soon.
+        assertIgnored(migratingState(), context(upServer(ALPHA, I2, 8192), unreachableBeta), GUEST_TRANSFERRED);
+    }
+
+    private static final VmDecisionContext ONLY_ALPHA_UP = context(upServer(ALPHA, I2, 8192));
+
+    @Test
+    void allowsProtectionLevelChangeWhileBorrowing() {
+        for (var level : List.of(ProtectionLevel.COMPONENT, ProtectionLevel.SYSTEM)) {
+            var changed = (Running) stateAfter(borrowingState(), new VmInput.SetProtectionLevel(level));
+            assertThat(changed.vm().diskLender()).contains(BETA_REPLICA);
+            assertThat(stateAfter(changed, TICK)).isInstanceOf(Syncing.class);
+        }
+    }
+}

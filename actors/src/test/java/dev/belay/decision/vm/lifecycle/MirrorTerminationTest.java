@@ -1,0 +1,86 @@
+package dev.belay.decision.vm.lifecycle;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BOTH_UP;
+import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.ONLY_BETA_UP;
+import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.applyEvents;
+import static dev.belay.decision.Samples.lockstepVm;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.VmInput.Cause;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.FailingOver;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.model.spec.ProtectionLevel;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests that a VM's mirror is terminated when the VM's server, alpha, is lost. The mirror is the
+ * process on beta that keeps a copy of the VM's disks.
+ */
+class MirrorTerminationTest {
+    private static final Running MIRRORED =
+            new Running(
+                    lockstepVm().with(ProtectionLevel.RESTART).with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
+    private static final VmAction KILL_MIRROR = new VmAction.StopReplica(BETA_REPLICA, true);
+    private static final VmInput SERVER_LOST =
+            new VmInput.ServerLost(ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation(), List.of());
+    private static final VmInput FENCE_PROVED =
+            new VmInput.FenceProved(ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation(), PROOF);
+    private static final VmInput MIRROR_TERMINATED =
+            new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "as requested");
+
+    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
+        var decision = VmStateMachine.decide(state, context, input);
+        assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
+        return (Accepted<VmEvent, VmAction>) decision;
+    }
+
+    private static Present stateAfter(VmState state, VmDecisionContext context, VmInput input) {
+        return (Present) applyEvents(state, assertAccepted(state, context, input).events());
+    }
+
+    @Test
+    void repeatsStopUntilMirrorTerminates() {
+        assertThat(assertAccepted(MIRRORED, BOTH_UP, SERVER_LOST).actions()).contains(KILL_MIRROR);
+        var failingOver = stateAfter(MIRRORED, BOTH_UP, SERVER_LOST);
+        assertThat(failingOver).isInstanceOf(FailingOver.class);
+        assertThat(VmPendingActions.pendingActions(failingOver)).contains(KILL_MIRROR);
+        var withoutMirror = stateAfter(failingOver, ONLY_BETA_UP, MIRROR_TERMINATED);
+        assertThat(withoutMirror).isInstanceOf(FailingOver.class);
+        assertThat(withoutMirror.vm().mirror()).isEmpty();
+        assertThat(withoutMirror.vm().terminatingReplicas()).isEmpty();
+        assertThat(withoutMirror.vm().upToDateServers()).containsExactly(ALPHA, BETA);
+        assertThat(VmPendingActions.pendingActions(withoutMirror)).doesNotContain(KILL_MIRROR);
+    }
+
+    @Test
+    void keepsStoppingMirrorAfterServerIsFenced() {
+        var fenced = stateAfter(stateAfter(MIRRORED, BOTH_UP, SERVER_LOST), ONLY_BETA_UP, FENCE_PROVED);
+        assertThat(fenced.vm().mirror()).isEmpty();
+        assertThat(fenced.vm().terminatingReplicas()).containsExactly(BETA_REPLICA);
+        assertThat(fenced.vm().upToDateServers()).containsExactly(ALPHA, BETA);
+        assertThat(VmPendingActions.pendingActions(fenced)).contains(KILL_MIRROR);
+    }
+
+    /**
+     * A lockstep secondary could keep the VM on alpha running after alpha's lease has expired. A
+     * mirror cannot, so waiting is unnecessary.
+     */
+    @Test
+    void failoverDoesNotWaitForMirrorToTerminate() {
+        var failingOver = stateAfter(MIRRORED, BOTH_UP, SERVER_LOST);
+        assertThat(stateAfter(failingOver, ONLY_BETA_UP, FENCE_PROVED)).isNotInstanceOf(FailingOver.class);
+    }
+}

@@ -1,0 +1,326 @@
+package dev.belay.decision.vm.lifecycle;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BOTH_UP;
+import static dev.belay.decision.Samples.E6;
+import static dev.belay.decision.Samples.E7;
+import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.GAMMA;
+import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.ONLY_BETA_UP;
+import static dev.belay.decision.Samples.PAIR_SPEC;
+import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.applyEvents;
+import static dev.belay.decision.Samples.memoryClaim;
+import static dev.belay.decision.Samples.context;
+import static dev.belay.decision.Samples.downServer;
+import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.upServer;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.SyncStage;
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.Samples;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.VmInput.Cause;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.model.DesiredState;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.RunRight;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests how the VM state machine handles inputs about a lockstep pair. The primary replica is on
+ * alpha and the secondary is on beta. When the pair splits, the winner continues alone (goes solo)
+ * and the loser is killed.
+ */
+class PairInputsTest {
+    private static final Running RUNNING = new Running(lockstepVm(), ALPHA_REPLICA);
+
+    /** A VM with a disk mirror on beta but no secondary yet. */
+    private static final Running MIRRORED =
+            new Running(lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
+
+    private static final Pairing PAIRING = new Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of());
+    private static final Syncing SYNCING =
+            new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
+    private static final Lockstep LOCKSTEP =
+            new Lockstep(lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA);
+    private static final VmAction KILL_SECONDARY = new VmAction.StopReplica(BETA_REPLICA, true);
+    private static final RunRight STALE_RUN_RIGHT = runRight(E6, ALPHA, I2);
+    private static final RunRight NEXT_RUN_RIGHT = runRight(E8.next(), ALPHA, I2);
+    private static final FencingProof POWER_OFF_PROOF = new FencingProof(FencingProof.Kind.AGENT, "off", AT);
+
+    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmDecisionContext context, VmInput input) {
+        var decision = VmStateMachine.decide(state, context, input);
+        assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
+        return (Accepted<VmEvent, VmAction>) decision;
+    }
+
+    private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmInput input) {
+        return assertAccepted(state, BOTH_UP, input);
+    }
+
+    private static void assertIgnored(VmState state, VmInput input) {
+        assertThat(VmStateMachine.decide(state, BOTH_UP, input))
+                .as("%s on %s", input, state)
+                .isInstanceOf(Ignored.class);
+    }
+
+    private static VmInput serverLost(RunRight runRight) {
+        return new VmInput.ServerLost(runRight.server(), runRight.incarnation(), List.of());
+    }
+
+    private static List<VmInput> failuresOf(RunRight runRight) {
+        return List.of(
+                new VmInput.ReplicaGone(runRight, Cause.DIED, "error"),
+                new VmInput.ReplicaStartFailed(runRight, "error", true, false),
+                new VmInput.DiskFailed(runRight, "root", "EIO"),
+                new VmInput.ReplicaHung(runRight, "error"),
+                serverLost(runRight));
+    }
+
+    private static VmDecisionContext contextWithClaim(ClusterView.MemoryClaim claim) {
+        return new VmDecisionContext(
+                AT,
+                "witness",
+                new ClusterView(BOTH_UP.view().servers(), Optional.empty(), List.of(claim)));
+    }
+
+    @Nested
+    class BeforeLockstep {
+        @Test
+        void secondaryYieldsCapacityToHigherPriorityVm() {
+            assertThat(assertAccepted(MIRRORED, contextWithClaim(memoryClaim("db", 10, 4096)), new VmInput.Tick()).events())
+                    .singleElement()
+                    .isInstanceOf(VmEvent.NoPeerFound.class);
+        }
+
+        @Test
+        void listsRefusalsOfOtherServersSortedByName() {
+            var allFull = context(upServer(GAMMA, I1, 1), upServer(BETA, I1, 1), upServer(ALPHA, I2, 1));
+
+            assertThat(assertAccepted(MIRRORED, allFull, new VmInput.Tick()).events())
+                    .singleElement()
+                    .isInstanceOfSatisfying(
+                            VmEvent.NoPeerFound.class,
+                            event ->
+                                    assertThat(event.refusals())
+                                            .extracting(PlacementRefusal::server)
+                                            .containsExactly(BETA, GAMMA));
+        }
+
+        @Test
+        void ignoresRefusalFromOtherServerOrEpoch() {
+            assertIgnored(PAIRING, new VmInput.ReservationRefused(GAMMA, E8, "full"));
+            assertIgnored(PAIRING, new VmInput.ReservationRefused(BETA, E7, "full"));
+            assertThat(assertAccepted(PAIRING, new VmInput.ReservationRefused(BETA, E8, "full")).events())
+                    .containsExactly(
+                            new VmEvent.NoPeerFound(
+                                    AT, List.of(new PlacementRefusal(BETA, "full", true))));
+        }
+
+        @Test
+        void keepsEarlierRefusalWhenNextCandidateFails() {
+            var refusal = new PlacementRefusal(BETA, "full", true);
+            var pairing = new Pairing(lockstepVm(), ALPHA_REPLICA, GAMMA, List.of(refusal));
+            var secondary = runRight(E8, GAMMA, I1);
+            var syncing =
+                    applyEvents(pairing, assertAccepted(pairing, new VmInput.Reserved(GAMMA, I1, E8)).events());
+            var decision = assertAccepted(syncing, new VmInput.SyncFailed(ALPHA_REPLICA, secondary, "no image"));
+
+            assertThat(VmStateMachine.vm(applyEvents(syncing, decision.events())).secondarySearch().refusals())
+                    .containsExactly(refusal, new PlacementRefusal(GAMMA, "no image", true));
+        }
+
+        @Test
+        void releasesSecondaryReservationWhenPrimaryDies() {
+            assertThat(assertAccepted(PAIRING, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "error")).actions())
+                    .containsExactly(
+                            new VmAction.StartReplica(runRight(E8, ALPHA, I2), PAIR_SPEC, DiskHistory.HAS_RUN),
+                            new VmAction.Release(BETA, E8));
+        }
+
+        @Test
+        void keepsSecondaryReservationWhenVmStabilizes() {
+            var pairing = new Pairing(lockstepVm().withFailures(1), ALPHA_REPLICA, BETA, List.of());
+
+            assertThat(assertAccepted(pairing, new VmInput.Stabilized(E7)))
+                    .isEqualTo(Samples.accepted(List.of(new VmEvent.VmStabilized(AT, E7)), List.of()));
+        }
+
+        @Test
+        void primaryWinsWhenEitherReplicaReportsPeerLoss() {
+            for (var peerLost :
+                    List.of(
+                            new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat"),
+                            new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no heartbeat"))) {
+                assertThat(assertAccepted(SYNCING, peerLost).actions())
+                        .containsExactly(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
+            }
+            assertIgnored(SYNCING, new VmInput.PeerLost(STALE_RUN_RIGHT, BETA_REPLICA, "no heartbeat"));
+            assertIgnored(SYNCING, new VmInput.PeerLost(BETA_REPLICA, STALE_RUN_RIGHT, "no heartbeat"));
+        }
+
+        @Test
+        void killsSecondaryAndRestartsWhenPrimaryDies() {
+            assertThat(assertAccepted(SYNCING, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "error")).actions())
+                    .containsExactly(
+                            KILL_SECONDARY, new VmAction.StartReplica(NEXT_RUN_RIGHT, PAIR_SPEC, DiskHistory.HAS_RUN));
+        }
+
+        /**
+         * A hang report matters here only because of the sync. It is ignored for a VM that runs
+         * alone.
+         */
+        @Test
+        void primaryGoesSoloWhenItHangsDuringSync() {
+            assertThat(assertAccepted(SYNCING, new VmInput.ReplicaHung(ALPHA_REPLICA, "timed out")).actions())
+                    .containsExactly(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
+        }
+    }
+
+    @Nested
+    class Timers {
+        private static final VmAction SCHEDULE_RETRY = new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E7);
+
+        @Test
+        void schedulesRetryAfterFailureOrRefusal() {
+            var refusals = List.of(new PlacementRefusal(BETA, "full", true));
+            for (var vm : List.of(lockstepVm().withSecondarySearch(1, List.of()), lockstepVm().withSecondarySearch(0, refusals))) {
+                assertThat(VmPendingActions.pendingActions(new Running(vm, ALPHA_REPLICA))).contains(SCHEDULE_RETRY);
+            }
+        }
+
+        @Test
+        void schedulesNoRetryWithoutFailedAttemptOrNeedForPeer() {
+            var unreachable = List.of(new PlacementRefusal(BETA, "not responding", false));
+            for (var vm :
+                    List.of(
+                            lockstepVm(),
+                            lockstepVm().withSecondarySearch(0, unreachable),
+                            lockstepVm().with(ProtectionLevel.RESTART).withSecondarySearch(0, unreachable),
+                            lockstepVm().withMirror(BETA_REPLICA).withSecondarySearch(1, List.of()),
+                            lockstepVm().withDesiredState(DesiredState.STOPPED, false).withSecondarySearch(1, List.of()))) {
+                assertThat(VmPendingActions.pendingActions(new Running(vm, ALPHA_REPLICA))).doesNotContain(SCHEDULE_RETRY);
+            }
+        }
+
+        @Test
+        void schedulesStabilizationAfterEarlierPairFailed() {
+            var scheduleStabilized = new VmAction.ScheduleStabilized(Duration.ofSeconds(60), E8);
+            var newPair = new Lockstep(LOCKSTEP.vm().withSecondarySearch(1, List.of()), ALPHA_REPLICA, BETA_REPLICA);
+
+            assertThat(VmPendingActions.pendingActions(newPair)).contains(scheduleStabilized);
+            assertThat(assertAccepted(newPair, new VmInput.Stabilized(E8)).events())
+                    .containsExactly(new VmEvent.VmStabilized(AT, E8));
+            assertIgnored(newPair, new VmInput.Stabilized(E7));
+            assertThat(VmPendingActions.pendingActions(LOCKSTEP)).doesNotContain(scheduleStabilized);
+            assertIgnored(LOCKSTEP, new VmInput.Stabilized(E8));
+        }
+    }
+
+    @Nested
+    class InLockstep {
+        @Test
+        void survivorWinsWhenEitherReplicaFails() {
+            for (var failure : failuresOf(ALPHA_REPLICA)) {
+                assertThat(assertAccepted(LOCKSTEP, failure).actions())
+                        .contains(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
+            }
+            for (var failure : failuresOf(BETA_REPLICA)) {
+                assertThat(assertAccepted(LOCKSTEP, failure).actions())
+                        .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+            }
+        }
+
+        @Test
+        void ignoresFailuresOfStaleOrUnrelatedReplicas() {
+            failuresOf(runRight(E6, ALPHA, I1)).forEach(failure -> assertIgnored(LOCKSTEP, failure));
+            failuresOf(runRight(E6, GAMMA, I1)).forEach(failure -> assertIgnored(LOCKSTEP, failure));
+            assertIgnored(LOCKSTEP, new VmInput.GuestPanicked(STALE_RUN_RIGHT));
+        }
+
+        /**
+         * A graceful stop first splits the pair. The winner must be on a server that is up, because
+         * it has to receive the stop command.
+         */
+        @Test
+        void primaryWinsOnStopUnlessItsServerIsDown() {
+            var stop = new VmInput.Stop(false);
+
+            assertThat(assertAccepted(LOCKSTEP, stop).actions())
+                    .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
+            assertThat(assertAccepted(LOCKSTEP, ONLY_BETA_UP, stop).actions())
+                    .contains(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
+            var bothDown = context(downServer(ALPHA, I2), downServer(BETA, I1));
+            assertThat(assertAccepted(LOCKSTEP, bothDown, stop))
+                    .isEqualTo(
+                            Samples.accepted(
+                                    List.of(new VmEvent.DesiredStateChanged(AT, DesiredState.STOPPED, false)),
+                                    List.of()));
+        }
+
+        @Test
+        void checksPrimaryIncarnationWhenBothServersAreLost() {
+            var bothDown = context(downServer(ALPHA, I2), downServer(BETA, I1));
+
+            assertThat(assertAccepted(LOCKSTEP, bothDown, serverLost(ALPHA_REPLICA)).actions())
+                    .containsExactly(KILL_SECONDARY, new VmAction.CheckIncarnation(ALPHA, I2));
+        }
+    }
+
+    /**
+     * The VM's state tracks the losing replica until that replica cannot still be running
+     * (safety.md 14).
+     */
+    @Nested
+    class LoserTermination {
+        private final VmState unpaired = new Running(lockstepVm().with(E8).withTerminatingReplica(BETA_REPLICA), ALPHA_REPLICA);
+        private final VmEvent loserEnded = new VmEvent.LoserEnded(AT, BETA_REPLICA, "ServerLost");
+
+        @Test
+        void stopsTrackingLoserOnlyWhenItsServerIsLost() {
+            assertThat(assertAccepted(unpaired, serverLost(BETA_REPLICA)).events()).containsExactly(loserEnded);
+            assertIgnored(unpaired, serverLost(runRight(E8, GAMMA, I1)));
+            assertIgnored(unpaired, serverLost(runRight(E8, BETA, I2)));
+        }
+
+        @Test
+        void keepsTrackingLoserWhileItCouldOutliveItsLease() {
+            var vm = lockstepVm().with(E8).withTerminatingReplica(BETA_REPLICA);
+            for (var state :
+                    List.of(
+                            new GoingSolo(vm, ALPHA_REPLICA, BETA_REPLICA),
+                            new Stopping(vm, ALPHA_REPLICA, false, false))) {
+                assertIgnored(state, serverLost(BETA_REPLICA));
+                assertIgnored(state, new VmInput.FenceProved(BETA, I1, PROOF));
+                assertThat(assertAccepted(state, new VmInput.FenceProved(BETA, I1, POWER_OFF_PROOF)).events())
+                        .hasOnlyElementsOfType(VmEvent.LoserEnded.class);
+            }
+        }
+    }
+}

@@ -1,0 +1,68 @@
+package dev.belay.decision.vm.lifecycle;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BOTH_UP;
+import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.WEB;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.model.DesiredState;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.Epoch;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.spec.NicSpec;
+import dev.belay.model.spec.Placement;
+import dev.belay.model.ServerName;
+import dev.belay.model.spec.VmSpec;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests which VMs can run at protection level SYSTEM (lockstep), and the warning about untested
+ * configurations.
+ */
+class VmLevelsTest {
+    private static VmSpec spec(int deviceCount, DiskKind kind, ServerName... allowedServers) {
+        var disk = new DiskSpec("root", kind, Optional.of("/srv/web.raw"), "raw", 0);
+        var nic = new NicSpec("br0", "52:54:00:00:00:01", Optional.empty());
+        return VmSpec.of(WEB, MEMORY_MIB)
+                .withCpus(deviceCount)
+                .withDisks(Collections.nCopies(deviceCount, disk))
+                .withNics(Collections.nCopies(deviceCount, nic))
+                .withLevel(ProtectionLevel.SYSTEM)
+                .withPlacement(new Placement(List.of(allowedServers), List.of(), List.of()))
+                .withPriority(0);
+    }
+
+    @Test
+    void lockstepRequiresMirroredDisksAndTwoServers() {
+        assertThat(VmLevels.unsupportedReason(spec(1, DiskKind.MIRRORED, ALPHA, BETA))).isEmpty();
+        assertThat(VmLevels.unsupportedReason(spec(1, DiskKind.LOCAL)))
+                .hasValueSatisfying(reason -> assertThat(reason).contains("disk 'root' is LOCAL"));
+        assertThat(VmLevels.unsupportedReason(spec(1, DiskKind.MIRRORED, ALPHA)))
+                .hasValueSatisfying(reason -> assertThat(reason).contains("lists only alpha"));
+    }
+
+    @Test
+    void warnsAboutMoreThanTwoCpusDisksOrNics() {
+        assertThat(explanation(spec(2, DiskKind.MIRRORED))).doesNotContain("tested");
+        assertThat(explanation(spec(3, DiskKind.MIRRORED)))
+                .startsWith("Running on server alpha")
+                .contains("3 CPUs", "3 disks", "3 NICs");
+        assertThat(explanation(spec(3, DiskKind.MIRRORED).atLevel(ProtectionLevel.RESTART)))
+                .doesNotContain("tested");
+    }
+
+    private static String explanation(VmSpec spec) {
+        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(ALPHA_REPLICA.epoch());
+        return VmExplanation.of(new Running(vm, ALPHA_REPLICA), BOTH_UP.view());
+    }
+}

@@ -1,0 +1,297 @@
+package dev.belay.decision.vm.lifecycle;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.BOTH_UP;
+import static dev.belay.decision.Samples.E6;
+import static dev.belay.decision.Samples.E7;
+import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.ONLY_BETA_UP;
+import static dev.belay.decision.Samples.PAIR_SPEC;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.SPEC;
+import static dev.belay.decision.Samples.accepted;
+import static dev.belay.decision.Samples.applyEvents;
+import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmInFailover;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.Failover;
+import dev.belay.decision.DiskHistory;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.VmInput.Cause;
+import dev.belay.decision.vm.state.PlacementRefusal;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.BackingOff;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Starting;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.DesiredState;
+import dev.belay.model.RunRight;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests when and where a failed VM restarts, and the contents of its failover report. */
+class VmRecoveryTest {
+    private static final RunRight NEXT_RUN_RIGHT = runRight(E8, ALPHA, I2);
+    private static final VmAction SCHEDULE_STABILIZED = new VmAction.ScheduleStabilized(Duration.ofSeconds(60), E7);
+
+    private static Accepted<VmEvent, VmAction> decide(VmState state, VmDecisionContext context, VmInput input) {
+        return (Accepted<VmEvent, VmAction>) VmStateMachine.decide(state, context, input);
+    }
+
+    private static Accepted<VmEvent, VmAction> decide(VmState state, VmInput input) {
+        return decide(state, BOTH_UP, input);
+    }
+
+    private static VmInput replicaTerminated(Cause cause) {
+        return new VmInput.ReplicaGone(ALPHA_REPLICA, cause, "detail");
+    }
+
+    private static VmState afterPanic(Vm vm) {
+        var running = new Running(vm, ALPHA_REPLICA);
+        return applyEvents(running, decide(running, new VmInput.GuestPanicked(ALPHA_REPLICA)).events());
+    }
+
+    private static VmInput serverLost() {
+        return new VmInput.ServerLost(ALPHA, I2, List.of());
+    }
+
+    @Nested
+    class FailureCount {
+        @ParameterizedTest
+        @CsvSource({"DIED,1", "POWERED_OFF,0", "LEASE,0", "STOPPED,0"})
+        void countsOnlyCrashes(Cause cause, int failures) {
+            var state = new Running(enabledVm(), ALPHA_REPLICA);
+
+            assertThat(VmStateMachine.vm(applyEvents(state, decide(state, replicaTerminated(cause)).events())).failures())
+                    .isEqualTo(failures);
+        }
+
+        @Test
+        void resetsAfterStableRun() {
+            var runningAfterFailure = new Running(enabledVm().withFailures(1), ALPHA_REPLICA);
+            var started = new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of());
+
+            assertThat(decide(new Starting(enabledVm().withFailures(1), ALPHA_REPLICA), started).actions())
+                    .containsExactly(SCHEDULE_STABILIZED);
+            assertThat(VmPendingActions.pendingActions(runningAfterFailure)).contains(SCHEDULE_STABILIZED);
+            assertThat(decide(runningAfterFailure, new VmInput.Stabilized(E7)).events())
+                    .containsExactly(new VmEvent.VmStabilized(AT, E7));
+            assertThat(VmStateMachine.decide(runningAfterFailure, BOTH_UP, new VmInput.Stabilized(E6)))
+                    .as("timer of an earlier epoch")
+                    .isInstanceOf(Ignored.class);
+        }
+
+        @Test
+        void schedulesNoResetWithoutFailures() {
+            var running = new Running(enabledVm(), ALPHA_REPLICA);
+            var started = new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of());
+
+            assertThat(decide(new Starting(enabledVm(), ALPHA_REPLICA), started).actions()).isEmpty();
+            assertThat(VmPendingActions.pendingActions(running)).doesNotContain(SCHEDULE_STABILIZED);
+            assertThat(VmStateMachine.decide(running, BOTH_UP, new VmInput.Stabilized(E7)))
+                    .isInstanceOf(Ignored.class);
+        }
+
+        @ParameterizedTest
+        @CsvSource({"1,1", "2,2", "3,4", "4,8", "5,16", "6,30", "40,30"})
+        void backoffGrowsWithEachFailure(int previousFailures, int seconds) {
+            var backoff = Duration.ofSeconds(seconds);
+            var decision = decide(new Running(enabledVm().withFailures(previousFailures), ALPHA_REPLICA), replicaTerminated(Cause.DIED));
+
+            assertThat(decision.events()).contains(new VmEvent.BackOffBegan(AT, ALPHA_REPLICA, backoff));
+            assertThat(decision.actions()).containsExactly(new VmAction.ScheduleBackOffEnd(backoff, E7));
+        }
+    }
+
+    @Nested
+    class RestartLocation {
+        @Test
+        void thirdStartFailureStillTriesAnotherServerWithoutBackoff() {
+            var startFailed = new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "no QEMU", true, false);
+
+            assertThat(decide(new Starting(enabledVm().withFailures(2), ALPHA_REPLICA), startFailed).actions())
+                    .containsExactly(
+                            new VmAction.Release(ALPHA, E7),
+                            new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+        }
+
+        @Test
+        void restartsInPlaceUpToThirdFailure() {
+            var state = new BackingOff(enabledVm().withFailures(3), ALPHA_REPLICA, Duration.ofSeconds(2));
+
+            assertThat(decide(state, new VmInput.BackOffElapsed(E7)).actions())
+                    .containsExactly(new VmAction.StartReplica(NEXT_RUN_RIGHT, SPEC, DiskHistory.NONE));
+        }
+
+        @Test
+        void restartsInPlaceWhenNoOtherServerHasUpToDateDisks() {
+            var state = new BackingOff(lockstepVm().withFailures(9), ALPHA_REPLICA, Duration.ofSeconds(30));
+
+            assertThat(decide(state, new VmInput.BackOffElapsed(E7)).actions())
+                    .containsExactly(new VmAction.StartReplica(NEXT_RUN_RIGHT, PAIR_SPEC, DiskHistory.HAS_RUN));
+        }
+
+        @Test
+        void backoffEndsEarlyOnlyWhenOwnServerIsLost() {
+            var state = new BackingOff(enabledVm().withFailures(2), ALPHA_REPLICA, Duration.ofSeconds(1));
+
+            assertThat(decide(state, ONLY_BETA_UP, serverLost()).actions())
+                    .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+            for (var unrelatedLoss :
+                    List.of(
+                            new VmInput.ServerLost(BETA, I1, List.of()),
+                            new VmInput.ServerLost(ALPHA, I1, List.of()))) {
+                assertThat(VmStateMachine.decide(state, BOTH_UP, unrelatedLoss)).isInstanceOf(Ignored.class);
+            }
+        }
+
+        @Test
+        void restartsElsewhereAfterDiskFailure() {
+            var running = new Running(enabledVm(), ALPHA_REPLICA);
+            var stopDecision = decide(running, new VmInput.DiskFailed(ALPHA_REPLICA, "root", "EIO"));
+            assertThat(stopDecision.actions()).containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, true));
+
+            assertThat(decide(applyEvents(running, stopDecision.events()), replicaTerminated(Cause.STOPPED)))
+                    .satisfies(decision ->
+                            assertThat(decision.events())
+                                    .contains(
+                                            new VmEvent.PlacementTried(
+                                                    AT,
+                                                    BETA,
+                                                    List.of(
+                                                            new PlacementRefusal(
+                                                                    ALPHA,
+                                                                    "the VM's disk failed there",
+                                                                    true)))))
+                    .satisfies(decision ->
+                            assertThat(decision.actions())
+                                    .containsExactly(
+                                            new VmAction.Release(ALPHA, E7),
+                                            new VmAction.Reserve(BETA, E8, MEMORY_MIB)));
+        }
+
+        @Test
+        void restartsImmediatelyAfterFirstPanicAndBacksOffAfterSecond() {
+            var firstPanic = afterPanic(enabledVm());
+            assertThat(decide(firstPanic, replicaTerminated(Cause.STOPPED)).actions())
+                    .containsExactly(new VmAction.StartReplica(NEXT_RUN_RIGHT, SPEC, DiskHistory.NONE));
+
+            var secondPanic = afterPanic(enabledVm().withFailures(1));
+            assertThat(decide(secondPanic, replicaTerminated(Cause.STOPPED)).actions())
+                    .containsExactly(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E7));
+        }
+    }
+
+    @Nested
+    class FailoverReport {
+        private final VmState running = new Running(enabledVm(), ALPHA_REPLICA);
+
+        private static VmEvent failoverBegan(int number, String cause, boolean needsFencing) {
+            return new VmEvent.FailoverBegan(AT, number, cause, ALPHA_REPLICA, needsFencing);
+        }
+
+        @ParameterizedTest
+        @CsvSource(
+                delimiter = '|',
+                value = {
+                    "DIED|QEMU exited: detail",
+                    "LEASE|the watchdog killed QEMU because the lease expired: detail",
+                    "STOPPED|stopped: detail"
+                })
+        void recordsWhyReplicaExited(Cause cause, String description) {
+            var decision = decide(running, replicaTerminated(cause));
+
+            assertThat(decision.events()).first().isEqualTo(failoverBegan(1, description, false));
+            assertThat(
+                            VmStateMachine.vm(applyEvents(running, decision.events()))
+                                    .failover()
+                                    .orElseThrow()
+                                    .steps())
+                    .first()
+                    .isEqualTo(new Failover.Step(AT, "alpha", description, -1));
+        }
+
+        @Test
+        void recordsGuestPanic() {
+            assertThat(decide(running, new VmInput.GuestPanicked(ALPHA_REPLICA)).events())
+                    .first()
+                    .isEqualTo(failoverBegan(1, "guest kernel panic", false));
+        }
+
+        @Test
+        void failoverEndsOnRestartAndNextFailoverGetsNextNumber() {
+            var afterCrash = applyEvents(running, decide(running, replicaTerminated(Cause.DIED)).events());
+            var started = new VmInput.ReplicaStarted(NEXT_RUN_RIGHT, "pid 1", List.of());
+            var restarted = applyEvents(afterCrash, decide(afterCrash, started).events());
+
+            assertThat(VmStateMachine.vm(restarted).failover()).isEmpty();
+            assertThat(VmStateMachine.vm(restarted).reports())
+                    .singleElement()
+                    .satisfies(report -> {
+                        assertThat(report.number()).isEqualTo(1);
+                        assertThat(report.to()).contains(ALPHA);
+                    });
+            assertThat(decide(restarted, new VmInput.GuestPanicked(NEXT_RUN_RIGHT)).events())
+                    .first()
+                    .isInstanceOfSatisfying(
+                            VmEvent.FailoverBegan.class,
+                            next -> assertThat(next.number()).isEqualTo(2));
+        }
+
+        @Test
+        void furtherFailuresBelongToSameFailover() {
+            var state = new Starting(vmInFailover(), ALPHA_REPLICA);
+
+            assertThat(decide(state, replicaTerminated(Cause.DIED)).events())
+                    .noneMatch(VmEvent.FailoverBegan.class::isInstance);
+            assertThat(decide(state, serverLost()).events())
+                    .contains(failoverBegan(1, "server alpha is down", true));
+        }
+
+        @Test
+        void failoverEndsWhenVmIsStopped() {
+            var waiting = new Waiting(vmInFailover(), List.of());
+            var stopped = applyEvents(waiting, decide(waiting, new VmInput.Stop(false)).events());
+
+            assertThat(VmStateMachine.vm(stopped).failover()).isEmpty();
+            assertThat(VmStateMachine.vm(stopped).reports()).hasSize(1);
+        }
+
+        /**
+         * In this state, the stop is deferred until the lockstep pair has split. QEMU dies before
+         * then.
+         */
+        @Test
+        void crashStartsNoFailoverWhenStopWasRequested() {
+            var vm = lockstepVm().with(E8).withTerminatingReplica(BETA_REPLICA).withDesiredState(DesiredState.STOPPED, false);
+
+            assertThat(decide(new GoingSolo(vm, ALPHA_REPLICA, BETA_REPLICA), replicaTerminated(Cause.DIED)))
+                    .isEqualTo(
+                            accepted(
+                                    List.of(
+                                            new VmEvent.ReplicaEnded(
+                                                    AT, ALPHA_REPLICA, "QEMU exited: detail", true),
+                                            new VmEvent.VmStopped(AT)),
+                                    List.of(new VmAction.Release(ALPHA, E7))));
+        }
+    }
+}

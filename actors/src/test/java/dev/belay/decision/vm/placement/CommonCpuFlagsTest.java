@@ -1,0 +1,55 @@
+package dev.belay.decision.vm.placement;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.QemuInfo;
+import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.Hardware;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.VmSpec;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class CommonCpuFlagsTest {
+    private static final VmSpec VM =
+            VmSpec.of(new VmName("web"), 64)
+                    .withHardware(Hardware.LEGACY.withCpu(Optional.of("x86-64-v2")));
+    private static final Optional<QemuInfo> NEW_INTEL =
+            server("GenuineIntel", "pcid ssbd md-clear ibpb rdrand");
+    private static final Optional<QemuInfo> OLD_INTEL = server("GenuineIntel", "pcid ssbd ibpb rdrand");
+    private static final Optional<QemuInfo> AMD = server("AuthenticAMD", "ssbd ibpb");
+
+    private static Optional<QemuInfo> server(String vendor, String flags) {
+        var cpu = "default; vendor %s; flags %s hv-ipi hv-stimer".formatted(vendor, flags);
+        return Optional.of(new QemuInfo("11.1.4", "pc", "kvm", cpu, Optional.empty()));
+    }
+
+    @Test
+    void selectsVendorMitigationsSupportedByAllServers() {
+        assertThat(new CommonCpuFlags(VM, List.of(NEW_INTEL, OLD_INTEL)).automaticFlags())
+                .containsExactly("pcid", "ssbd");
+        assertThat(new CommonCpuFlags(VM, List.of(AMD)).automaticFlags()).containsExactly("ibpb");
+        assertThat(new CommonCpuFlags(VM, List.of(NEW_INTEL, AMD)).automaticFlags()).isEmpty();
+    }
+
+    @Test
+    void windowsVmGetsOnlyHyperVFlagsAndWarningWhenAnyCpuIsUnknown() {
+        var windowsVm = VM.withGuestOs(GuestOs.WINDOWS);
+        var servers = List.of(NEW_INTEL, Optional.<QemuInfo>empty());
+
+        assertThat(new CommonCpuFlags(windowsVm, servers).automaticFlags())
+                .containsExactly("hv-ipi", "hv-stimer");
+        assertThat(new CommonCpuFlags(windowsVm, servers).warning()).isPresent();
+        assertThat(new CommonCpuFlags(windowsVm.atLevel(ProtectionLevel.SYSTEM), servers).automaticFlags())
+                .containsExactly("hv-ipi");
+    }
+
+    @Test
+    void restoreDropsFlagsThatNoServerSupports() {
+        var backupSpec = VM.withHardware(VM.hardware().withFlags(List.of("md-clear", "ssbd")));
+
+        assertThat(new CommonCpuFlags(backupSpec, List.of(AMD)).restorableFlags()).containsExactly("ssbd");
+    }
+}

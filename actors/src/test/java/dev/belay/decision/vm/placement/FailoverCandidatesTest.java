@@ -1,0 +1,177 @@
+package dev.belay.decision.vm.placement;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.E7;
+import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.MEMORY_MIB;
+import static dev.belay.decision.Samples.QEMU;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.WEB;
+import static dev.belay.decision.Samples.context;
+import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.upServer;
+import static dev.belay.decision.Samples.enabledVm;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.Samples;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView.ServerView;
+import dev.belay.decision.vm.placement.FailoverCandidates.Candidate;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.lifecycle.VmPendingActions;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.BackingOff;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.decision.vm.explanation.VmExplanation.Protection;
+import dev.belay.model.DesiredState;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.Epoch;
+import dev.belay.model.RunRight;
+import dev.belay.model.VmName;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests which VMs could fail over to a server, and what happens if that server lacks a prerequisite
+ * such as a bridge.
+ */
+class FailoverCandidatesTest {
+    private static final Present RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
+    private static final ServerView BETA_WITHOUT_BRIDGE =
+            new ServerView(
+                    BETA,
+                    I1,
+                    true,
+                    true,
+                    false,
+                    false,
+                    false,
+                    4096,
+                    8192,
+                    Optional.empty(),
+                    Optional.of(QEMU),
+                    List.of(),
+                    Map.of(WEB, "This server has no bridge 'br7'."));
+
+    private static List<VmName> candidates(dev.belay.model.ServerName server, Present... vms) {
+        return FailoverCandidates.of(server, List.of(vms)).stream()
+                .map(candidate -> candidate.vm().name())
+                .toList();
+    }
+
+    private static Present vmWithSharedDisk(VmName name, boolean running) {
+        var vm =
+                Vm.create(Samples.spec(name, DiskKind.SHARED), DesiredState.RUNNING, Epoch.NONE).with(E7);
+        return running
+                ? new Running(vm, new RunRight(name, E7, ALPHA, I2))
+                : new Waiting(vm, List.of());
+    }
+
+    @Test
+    void listsVmsThatCouldFailOverToServer() {
+        assertThat(candidates(BETA, RUNNING)).containsExactly(WEB);
+        assertThat(candidates(ALPHA, RUNNING)).isEmpty();
+        assertThat(candidates(ALPHA, new BackingOff(enabledVm(), ALPHA_REPLICA, Duration.ofSeconds(1))))
+                .containsExactly(WEB);
+        assertThat(candidates(BETA, new VmState.Stopped(Samples.vm(DesiredState.STOPPED)))).isEmpty();
+        assertThat(candidates(BETA, new Running(mirroredVm().withUpToDateDisksOn(ALPHA), ALPHA_REPLICA)))
+                .as("beta has no copy of the disks")
+                .isEmpty();
+        assertThat(
+                        candidates(
+                                BETA,
+                                new VmState.Lockstep(
+                                        lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, BETA_REPLICA)))
+                .as("beta already runs the secondary")
+                .isEmpty();
+    }
+
+    @Test
+    void diskConflictMessageIdentifiesOtherVm() {
+        var runningVm = vmWithSharedDisk(new VmName("first"), true);
+        var waitingVm = vmWithSharedDisk(new VmName("second"), false);
+
+        assertThat(FailoverCandidates.of(BETA, List.of(runningVm, waitingVm)))
+                .filteredOn(candidate -> candidate.vm().name().value().equals("second"))
+                .flatExtracting(Candidate::diskConflicts)
+                .singleElement()
+                .asString()
+                .contains("VM 'first'", "already using the file");
+        assertThat(FailoverCandidates.of(BETA, List.of(runningVm, waitingVm)))
+                .filteredOn(candidate -> candidate.vm().name().value().equals("first"))
+                .flatExtracting(Candidate::diskConflicts)
+                .isEmpty();
+    }
+
+    @Test
+    void vmIsDegradedWhenFailoverTargetLacksPrerequisite() {
+        var context = context(upServer(ALPHA, I2, 4096), BETA_WITHOUT_BRIDGE);
+
+        assertThat(VmExplanation.protection(RUNNING, context.view())).isEqualTo(Protection.DEGRADED);
+        assertThat(VmExplanation.of(RUNNING, context.view()))
+                .contains("beta: This server has no bridge 'br7'");
+    }
+
+    @Test
+    void skipsServerWithMissingPrerequisite() {
+        var context = context(upServer(ALPHA, I2, MEMORY_MIB), BETA_WITHOUT_BRIDGE);
+
+        assertThat(VmStateMachine.decide(new Waiting(enabledVm(), List.of()), context, new VmInput.Tick()))
+                .isInstanceOfSatisfying(
+                        Decision.Accepted.class,
+                        accepted ->
+                                assertThat(accepted.actions())
+                                        .isEqualTo(
+                                                List.of(new VmAction.Reserve(ALPHA, E8, MEMORY_MIB))));
+    }
+
+    /**
+     * A server gets a new incarnation after a reboot or fencing. If the old replica renewed its
+     * reservation there, the memory would be reserved and released in an endless loop.
+     */
+    @Test
+    void doesNotRenewReservationOnNewIncarnation() {
+        var reserve = new VmAction.Reserve(ALPHA, E7, MEMORY_MIB);
+
+        assertThat(VmPendingActions.pendingActions(RUNNING, context(upServer(ALPHA, I2, 0))::view)).contains(reserve);
+        assertThat(VmPendingActions.pendingActions(RUNNING, context(upServer(ALPHA, Samples.I3, 0))::view))
+                .doesNotContain(reserve)
+                .contains(new VmAction.CheckIncarnation(ALPHA, I2));
+    }
+
+    @Test
+    void reportsLastFailureUntilNextStart() {
+        VmState failed =
+                VmEventHandler.apply(RUNNING, new VmEvent.StartFailed(AT, ALPHA_REPLICA, "no base.img", true));
+        failed =
+                VmEventHandler.apply(failed, new VmEvent.BackOffBegan(AT, ALPHA_REPLICA, Duration.ofSeconds(2)));
+        assertThat(VmExplanation.of(failed, context().view()))
+                .contains("Failed on server alpha", "no base.img", " 2 s");
+
+        var waiting = VmEventHandler.apply(failed, new VmEvent.NoServerFound(AT, List.of()));
+        assertThat(VmExplanation.of(waiting, context().view()))
+                .endsWith("Last failure: no base.img.");
+        assertThat(
+                        VmExplanation.of(
+                                VmEventHandler.apply(waiting, new VmEvent.RunRightGranted(AT, ALPHA_REPLICA)),
+                                context().view()))
+                .doesNotContain("no base.img");
+    }
+}

@@ -1,0 +1,192 @@
+package dev.belay.decision.vm.placement;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.GAMMA;
+import static dev.belay.decision.Samples.ALPHA_REPLICA;
+import static dev.belay.decision.Samples.BETA_REPLICA;
+import static dev.belay.decision.Samples.lockstepVm;
+import static dev.belay.decision.Samples.enabledVm;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.vm.placement.LeaderTransferPolicy.Voter;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.ServerName;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests when the Raft leader (alpha) transfers leadership, and to which voter. A voter's failure
+ * cost rates how much VMs would suffer if it failed while it is the leader. Gamma is the witness,
+ * which votes but runs no VMs.
+ */
+class LeaderTransferPolicyTest {
+    private static final Voter WITNESS = new Voter(GAMMA, true, true, 0);
+
+    private static Voter server(ServerName name, int failureCost) {
+        return new Voter(name, false, true, failureCost);
+    }
+
+    /** Polls the policy repeatedly with the same voters and returns the target of each transfer. */
+    private static List<ServerName> transferTargets(int polls, Voter... voters) {
+        var targets = new ArrayList<ServerName>();
+        var state = LeaderTransferPolicy.INITIAL;
+        for (int poll = 0; poll < polls; poll++) {
+            var result = state.poll(ALPHA, List.of(voters));
+            result.transferTo().ifPresent(targets::add);
+            state = result.next();
+        }
+        return targets;
+    }
+
+    @Test
+    void transfersToWitnessWhenLeaderRunsLockstepVm() {
+        assertThat(transferTargets(LeaderTransferPolicy.MIN_STABLE_POLLS, server(ALPHA, 2), server(BETA, 1), WITNESS))
+                .containsExactly(GAMMA);
+    }
+
+    @Test
+    void transfersToLowestCostServerWhenWitnessIsUnavailable() {
+        assertThat(
+                        transferTargets(
+                                LeaderTransferPolicy.MIN_STABLE_POLLS,
+                                server(ALPHA, 2),
+                                server(BETA, 1),
+                                new Voter(GAMMA, true, false, 0)))
+                .containsExactly(BETA);
+    }
+
+    @Test
+    void prefersWitnessWhenCostsAreEqual() {
+        assertThat(transferTargets(LeaderTransferPolicy.MIN_STABLE_POLLS, server(ALPHA, 2), server(BETA, 0), WITNESS))
+                .containsExactly(GAMMA);
+    }
+
+    @Test
+    void voterOrderDoesNotAffectChoice() {
+        assertThat(transferTargets(LeaderTransferPolicy.MIN_STABLE_POLLS, server(BETA, 0), server(ALPHA, 2), WITNESS))
+                .containsExactly(GAMMA);
+        assertThat(transferTargets(LeaderTransferPolicy.MIN_STABLE_POLLS, server(ALPHA, 2), server(GAMMA, 0), server(BETA, 0)))
+                .containsExactly(BETA);
+    }
+
+    @Test
+    void doesNotTransferUntilCandidateIsStable() {
+        assertThat(transferTargets(LeaderTransferPolicy.MIN_STABLE_POLLS - 1, server(ALPHA, 2), WITNESS)).isEmpty();
+        var almostStable = new LeaderTransferPolicy(Optional.of(GAMMA), LeaderTransferPolicy.MIN_STABLE_POLLS - 1, 1_000_000, 0);
+        var interrupted = almostStable.poll(ALPHA, List.of(server(ALPHA, 0), WITNESS));
+        assertThat(interrupted.transferTo()).isEmpty();
+        assertThat(interrupted.next().poll(ALPHA, List.of(server(ALPHA, 2), WITNESS)).transferTo())
+                .as("the count of stable polls restarts")
+                .isEmpty();
+    }
+
+    @Test
+    void waitsForCooldownBeforeRetrying() {
+        assertThat(transferTargets(2 * LeaderTransferPolicy.MIN_STABLE_POLLS + LeaderTransferPolicy.BASE_COOLDOWN_POLLS - 1, server(ALPHA, 2), WITNESS))
+                .hasSize(1);
+        assertThat(transferTargets(2 * LeaderTransferPolicy.MIN_STABLE_POLLS + LeaderTransferPolicy.BASE_COOLDOWN_POLLS, server(ALPHA, 2), WITNESS))
+                .hasSize(2);
+    }
+
+    @Test
+    void cooldownAlsoElapsesWhileNodeIsFollower() {
+        var afterTransfer = afterFirstTransfer();
+        var reelected = pollAsFollower(afterTransfer, LeaderTransferPolicy.BASE_COOLDOWN_POLLS - 1);
+        assertThat(countPollsUntilTransfer(reelected)).isEqualTo(1 + LeaderTransferPolicy.MIN_STABLE_POLLS);
+        assertThat(countPollsUntilTransfer(pollAsFollower(afterTransfer, 5)))
+                .as("leadership returned quickly")
+                .isEqualTo(LeaderTransferPolicy.BASE_COOLDOWN_POLLS - 5 + LeaderTransferPolicy.MIN_STABLE_POLLS);
+        assertThat(countPollsUntilTransfer(pollAsFollower(afterTransfer, LeaderTransferPolicy.BASE_COOLDOWN_POLLS)))
+                .isEqualTo(LeaderTransferPolicy.MIN_STABLE_POLLS);
+    }
+
+    @Test
+    void cooldownGrowsWhenLeadershipKeepsReturning() {
+        int transfers = 0;
+        var state = LeaderTransferPolicy.INITIAL;
+        // Simulates a day in which the witness loses leadership two minutes after each transfer.
+        for (int poll = 0, followerPollsLeft = 0; poll < 86_400; poll++) {
+            if (followerPollsLeft > 0) {
+                followerPollsLeft--;
+                state = state.pollAsFollower();
+                continue;
+            }
+            var result = state.poll(ALPHA, List.of(server(ALPHA, 2), WITNESS));
+            state = result.next();
+            if (result.transferTo().isPresent()) {
+                transfers++;
+                followerPollsLeft = 120;
+            }
+        }
+        assertThat(transfers).isBetween(20, 30);
+    }
+
+    @Test
+    void resetsBackoffAfterLongPeriodAsFollower() {
+        var state = afterFirstTransfer();
+        for (int attempt = 1; attempt <= 3; attempt++) {
+            state = pollUntilTransfer(state);
+            assertThat(state.backoffExponent()).isEqualTo(attempt);
+        }
+        var longTimeFollower = pollAsFollower(state, LeaderTransferPolicy.BACKOFF_RESET_COOLDOWNS * (LeaderTransferPolicy.BASE_COOLDOWN_POLLS << 3));
+        assertThat(pollUntilTransfer(longTimeFollower).backoffExponent()).isZero();
+    }
+
+    private static LeaderTransferPolicy afterFirstTransfer() {
+        return pollUntilTransfer(LeaderTransferPolicy.INITIAL);
+    }
+
+    private static LeaderTransferPolicy pollAsFollower(LeaderTransferPolicy before, int polls) {
+        var state = before;
+        for (int poll = 0; poll < polls; poll++) {
+            state = state.pollAsFollower();
+        }
+        return state;
+    }
+
+    private static LeaderTransferPolicy pollUntilTransfer(LeaderTransferPolicy before) {
+        var state = before;
+        while (true) {
+            var result = state.poll(ALPHA, List.of(server(ALPHA, 2), WITNESS));
+            state = result.next();
+            if (result.transferTo().isPresent()) {
+                return state;
+            }
+        }
+    }
+
+    private static int countPollsUntilTransfer(LeaderTransferPolicy before) {
+        var state = before;
+        for (int poll = 1; ; poll++) {
+            var result = state.poll(ALPHA, List.of(server(ALPHA, 2), WITNESS));
+            if (result.transferTo().isPresent()) {
+                return poll;
+            }
+            state = result.next();
+        }
+    }
+
+    @Test
+    void doesNotTransferToVoterWithEqualCost() {
+        assertThat(transferTargets(100, server(ALPHA, 2), server(BETA, 2))).isEmpty();
+        assertThat(transferTargets(100, server(ALPHA, 0), server(BETA, 0), WITNESS)).isEmpty();
+    }
+
+    @Test
+    void failureCostIsHighestForLockstepPrimary() {
+        var pair = new VmState.Lockstep(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA);
+        assertThat(LeaderTransferPolicy.failureCost(ALPHA, List.of(pair), false)).isEqualTo(2);
+        assertThat(LeaderTransferPolicy.failureCost(BETA, List.of(pair), false)).isEqualTo(1);
+        assertThat(LeaderTransferPolicy.failureCost(GAMMA, List.of(pair), false)).isZero();
+        assertThat(LeaderTransferPolicy.failureCost(GAMMA, List.of(pair), true)).isEqualTo(1);
+
+        var standalone = new VmState.Running(enabledVm(), ALPHA_REPLICA);
+        assertThat(LeaderTransferPolicy.failureCost(ALPHA, List.of(standalone), false))
+                .as("without lockstep, a failover waits for lease expiry anyway")
+                .isZero();
+    }
+}

@@ -1,0 +1,258 @@
+package dev.belay.decision.vm.placement;
+
+import static dev.belay.decision.Samples.ALPHA;
+import static dev.belay.decision.Samples.BETA;
+import static dev.belay.decision.Samples.GAMMA;
+import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.applyEvents;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.decision.Decision.Accepted;
+import dev.belay.decision.Decision.Ignored;
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.Samples;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.server.FailureHistory;
+import dev.belay.decision.server.ServerEvent;
+import dev.belay.decision.server.ServerInput;
+import dev.belay.decision.server.ServerStateMachine;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.vm.lifecycle.VmStateMachine;
+import dev.belay.decision.vm.lifecycle.VmPendingActions;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.decision.vm.state.VmState.FailingOver;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.decision.vm.explanation.VmExplanation;
+import dev.belay.model.DesiredState;
+import dev.belay.model.Epoch;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/**
+ * Tests lockstep pairs whose servers are both unreachable. A replica normally stops when its
+ * server's lease expires. Lockstep replicas can extend each other's deadlines (vouching), so lease
+ * expiry does not prove that they have stopped (safety.md 14).
+ */
+class UnreachablePairsTest {
+    private static final VmName WEB = new VmName("web");
+    private static final RunRight PRIMARY = new RunRight(WEB, new Epoch(7), ALPHA, I2);
+    private static final RunRight SECONDARY = new RunRight(WEB, new Epoch(8), BETA, I1);
+    private static final Vm VM =
+            Vm.create(Samples.PAIR_SPEC, DesiredState.RUNNING, Epoch.NONE)
+                    .with(new Epoch(8))
+                    .withUpToDateDisksOn(ALPHA, BETA);
+    private static final Lockstep PAIR = new Lockstep(VM, PRIMARY, SECONDARY);
+    private static final ServerState.Live SERVER =
+            new ServerState.Live(
+                    new ServerState.Server(ALPHA, I2, "boot", 8192, Optional.of(Samples.LEASE_TERMS)),
+                    Map.of(WEB, new ServerState.Reservation(new Epoch(7), 1024)),
+                    FailureHistory.NONE,
+                    Optional.empty());
+
+    private static VmInput fenceProved(RunRight runRight, FencingProof.Kind kind) {
+        return new VmInput.FenceProved(
+                runRight.server(), runRight.incarnation(), new FencingProof(kind, "detail", Instant.EPOCH));
+    }
+
+    private static VmState stateAfter(VmState state, VmInput input) {
+        return VmStateMachine.decide(state, Samples.NO_SERVERS, input)
+                        instanceof Accepted<VmEvent, VmAction>(var events, _)
+                ? applyEvents(state, events)
+                : state;
+    }
+
+    private static List<VmAction> actions(VmState state, VmInput input) {
+        return VmStateMachine.decide(state, Samples.NO_SERVERS, input)
+                        instanceof Accepted<VmEvent, VmAction>(_, var actions)
+                ? actions
+                : List.of();
+    }
+
+    private static VmState bothServersLost() {
+        var state = stateAfter(PAIR, new VmInput.ServerLost(ALPHA, I2, List.of()));
+        assertThat(state).isInstanceOf(FailingOver.class);
+        return state;
+    }
+
+    @Test
+    void expiryOfBothLeasesDoesNotAllowRestart() {
+        var state = stateAfter(bothServersLost(), fenceProved(PRIMARY, FencingProof.Kind.LEASE));
+        state = stateAfter(state, new VmInput.ServerLost(BETA, I1, List.of()));
+        state = stateAfter(state, fenceProved(SECONDARY, FencingProof.Kind.LEASE));
+        state = stateAfter(state, fenceProved(PRIMARY, FencingProof.Kind.LEASE));
+        assertThat(state)
+                .isInstanceOfSatisfying(
+                        FailingOver.class,
+                        failingOver -> assertThat(failingOver.vm().terminatingReplicas()).containsExactly(SECONDARY));
+        assertThat(VmExplanation.of(state, ClusterView.EMPTY))
+                .contains("may still be running", "may run twice");
+        assertThat(VmPendingActions.pendingActions(state))
+                .contains(new VmAction.CheckIncarnation(BETA, I1), new VmAction.CheckIncarnation(ALPHA, I2));
+    }
+
+    @ParameterizedTest
+    @EnumSource(
+            value = FencingProof.Kind.class,
+            names = {"AGENT", "REBOOTED", "CLEANED"})
+    void confirmedTerminationOfPrimaryAllowsRestart(FencingProof.Kind kind) {
+        assertThat(stateAfter(bothServersLost(), fenceProved(PRIMARY, kind))).isInstanceOf(Waiting.class);
+    }
+
+    @ParameterizedTest
+    @EnumSource(
+            value = FencingProof.Kind.class,
+            names = {"AGENT", "REBOOTED", "CLEANED"})
+    void waitsForVouchExpiryAfterSecondaryTerminates(FencingProof.Kind kind) {
+        var state = bothServersLost();
+        assertThat(actions(state, fenceProved(SECONDARY, kind)))
+                .containsExactly(new VmAction.ScheduleVouchExpiry(SECONDARY));
+        state = stateAfter(state, fenceProved(SECONDARY, kind));
+        assertThat(stateAfter(state, fenceProved(PRIMARY, FencingProof.Kind.LEASE))).isEqualTo(state);
+        state = stateAfter(state, new VmInput.PeerVouchExpired(SECONDARY));
+        assertThat(state).isInstanceOf(FailingOver.class);
+        assertThat(stateAfter(state, fenceProved(PRIMARY, FencingProof.Kind.LEASE))).isInstanceOf(Waiting.class);
+    }
+
+    @Test
+    void terminationReportAlsoSchedulesVouchExpiry() {
+        assertThat(actions(bothServersLost(), new VmInput.ReplicaGone(SECONDARY, VmInput.Cause.STOPPED, "")))
+                .containsExactly(new VmAction.ScheduleVouchExpiry(SECONDARY));
+    }
+
+    @Test
+    void leaseExpiryDoesNotAllowRestartDuringTakeover() {
+        VmState solo = new GoingSolo(VM.withUpToDateDisksOn(BETA).withTerminatingReplica(PRIMARY), SECONDARY, PRIMARY);
+        solo = stateAfter(solo, new VmInput.ServerLost(ALPHA, I2, List.of()));
+        solo = stateAfter(solo, fenceProved(PRIMARY, FencingProof.Kind.LEASE));
+        assertThat(((GoingSolo) solo).vm().terminatingReplicas()).containsExactly(PRIMARY);
+        var state = stateAfter(solo, fenceProved(SECONDARY, FencingProof.Kind.LEASE));
+        assertThat(state).isInstanceOf(FailingOver.class);
+        assertThat(stateAfter(state, fenceProved(SECONDARY, FencingProof.Kind.LEASE))).isEqualTo(state);
+    }
+
+    @Test
+    void leaseExpiryAllowsRestartAfterTakeover() {
+        VmState solo = new GoingSolo(VM.withUpToDateDisksOn(BETA).withTerminatingReplica(PRIMARY), SECONDARY, PRIMARY);
+        solo = stateAfter(solo, new VmInput.SoloDone(SECONDARY, PRIMARY, List.of()));
+        solo = stateAfter(solo, new VmInput.ServerLost(ALPHA, I2, List.of()));
+        assertThat(((VmState.Present) solo).vm().terminatingReplicas()).isEmpty();
+        assertThat(stateAfter(solo, fenceProved(SECONDARY, FencingProof.Kind.LEASE))).isInstanceOf(Waiting.class);
+    }
+
+    @Test
+    void checksThatBothReplicasRunInLockstep() {
+        assertThat(VmPendingActions.pendingActions(PAIR))
+                .contains(
+                        new VmAction.CheckRunningInLockstep(PRIMARY, SECONDARY),
+                        new VmAction.CheckRunningInLockstep(SECONDARY, PRIMARY));
+    }
+
+
+    private static boolean hostsOnlyUnreachablePairs(VmState vm, Predicate<RunRight> isUnreachable) {
+        return UnreachablePairs.hostsOnlyUnreachablePairs(SERVER, _ -> vm, isUnreachable);
+    }
+
+    @Test
+    void detectsServerThatHostsOnlyUnreachablePairs() {
+        assertThat(hostsOnlyUnreachablePairs(PAIR, SECONDARY::equals)).isTrue();
+        assertThat(hostsOnlyUnreachablePairs(PAIR, _ -> false)).isFalse();
+        assertThat(hostsOnlyUnreachablePairs(new VmState.Running(VM, PRIMARY), _ -> true)).isFalse();
+        assertThat(hostsOnlyUnreachablePairs(new GoingSolo(VM, PRIMARY, SECONDARY), _ -> true)).isFalse();
+        var staleRunRight = new RunRight(WEB, new Epoch(7), ALPHA, I1);
+        assertThat(hostsOnlyUnreachablePairs(new Lockstep(VM, staleRunRight, SECONDARY), _ -> true)).isFalse();
+        var emptyServer = new ServerState.Live(SERVER.server(), Map.of(), FailureHistory.NONE, Optional.empty());
+        assertThat(UnreachablePairs.hostsOnlyUnreachablePairs(emptyServer, _ -> PAIR, _ -> true)).isFalse();
+    }
+
+    /**
+     * A mirror only stores a copy of the disks, so no failover has to wait for it to stop. If it is
+     * unreachable, the VM's own server reports that copy as outdated.
+     */
+    @Test
+    void mirrorOnServerDoesNotJustifyFencing() {
+        var db = new VmName("db");
+        var dbOnAlpha = new RunRight(db, new Epoch(4), ALPHA, I2);
+        var dbOnGamma = new RunRight(db, new Epoch(3), GAMMA, I1);
+        var mirrored = new VmState.Running(VM.with(ProtectionLevel.RESTART).withMirror(dbOnAlpha), dbOnGamma);
+        var reservation = new ServerState.Reservation(new Epoch(7), 1024);
+        var serverWithBothVms =
+                new ServerState.Live(
+                        SERVER.server(),
+                        Map.of(WEB, reservation, db, new ServerState.Reservation(new Epoch(4), 0)),
+                        FailureHistory.NONE,
+                        Optional.empty());
+        assertThat(UnreachablePairs.hostsOnlyUnreachablePairs(serverWithBothVms, vm -> vm.equals(db) ? mirrored : PAIR, SECONDARY::equals))
+                .isTrue();
+        assertThat(hostsOnlyUnreachablePairs(mirrored, _ -> true)).as("the server hosts only a mirror").isFalse();
+        var runningOnAlpha = new VmState.Running(VM.with(ProtectionLevel.RESTART).withMirror(dbOnGamma), dbOnAlpha);
+        assertThat(UnreachablePairs.hostsOnlyUnreachablePairs(serverWithBothVms, vm -> vm.equals(db) ? runningOnAlpha : PAIR, SECONDARY::equals))
+                .as("a VM that can restart from its mirror justifies fencing")
+                .isFalse();
+    }
+
+    @Test
+    void findsPairMemberOnBothServers() {
+        assertThat(UnreachablePairs.hasPairMemberOn(PAIR, ALPHA)).isTrue();
+        assertThat(UnreachablePairs.hasPairMemberOn(PAIR, BETA)).isTrue();
+        assertThat(UnreachablePairs.hasPairMemberOn(PAIR, new ServerName("gamma"))).isFalse();
+        assertThat(UnreachablePairs.hasPairMemberOn(new VmState.Running(VM, PRIMARY), PRIMARY.server())).isFalse();
+    }
+
+    @Test
+    void defersFencingUntilOperatorConfirmsPowerOff() {
+        var serverLost =
+                new ServerInput.Lost(I2, List.of(), 1, 4, true, true, ServerInput.FencingMode.AT_ONCE, 1);
+        assertThat(ServerStateMachine.decide(ALPHA, SERVER, Instant.EPOCH, serverLost))
+                .isInstanceOf(Ignored.class);
+        var confirmOff = new ServerInput.ConfirmOff(I2, false);
+        assertThat(ServerStateMachine.decide(ALPHA, SERVER, Instant.EPOCH, confirmOff))
+                .isInstanceOfSatisfying(
+                        Accepted.class,
+                        accepted ->
+                                assertThat(accepted.events())
+                                        .hasAtLeastOneElementOfType(
+                                                ServerEvent.ServerFenced.class));
+    }
+
+    @Test
+    void explanationMentionsUnreachablePair() {
+        assertThat(VmExplanation.of(PAIR, new ClusterView(List.of(unreachableServer(ALPHA, I2), unreachableServer(BETA, I1)))))
+                .contains("pair is unreachable", "confirm-off");
+        assertThat(VmExplanation.of(PAIR, Samples.BOTH_UP.view())).doesNotContain("pair is unreachable");
+        assertThat(VM.upToDateServers()).isEqualTo(Set.of(ALPHA, BETA));
+    }
+
+    private static ClusterView.ServerView unreachableServer(
+            dev.belay.model.ServerName name, dev.belay.model.Incarnation incarnation) {
+        return new ClusterView.ServerView(
+                name,
+                incarnation,
+                true,
+                false,
+                false,
+                false,
+                false,
+                0,
+                8192,
+                Optional.empty(),
+                Optional.empty());
+    }
+}

@@ -1,0 +1,198 @@
+package dev.belay.adoption;
+
+import dev.belay.decision.VmInput;
+import dev.belay.importer.VmMapping;
+import dev.belay.input.FieldReader;
+import dev.belay.model.spec.AdoptedDomain;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.os.Directories;
+import dev.belay.os.Tool;
+import dev.belay.qemu.TrialTpm;
+import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.libvirt.DomainDefinition;
+import dev.belay.qemu.libvirt.LockedDomain;
+import dev.belay.qemu.libvirt.LibvirtHook;
+import dev.belay.qemu.libvirt.TrialStart;
+import dev.belay.qemu.libvirt.Virsh;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Adopts a libvirt domain that is defined on this server and is shut off. Afterward, libvirt still
+ * launches the VM, but Belay decides where and when it runs. The domain's disk files are not
+ * modified. {@link #run} blocks.
+ */
+public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request request) {
+    public record Request(
+            String domain,
+            Optional<VmName> name,
+            boolean mirror,
+            Optional<String> diskChoice,
+            boolean dryRun) {}
+
+    public String run() throws IOException {
+        var virsh = Virsh.local();
+        virsh.checkVersion(false);
+        if (!virsh.domains().contains(request.domain())) {
+            throw LibvirtJobContext.refusal(
+                    "libvirt on %s has no VM named '%s'. Run this on the server that has it; virsh list --all shows the names."
+                            .formatted(context.server(), FieldReader.toDisplayText(request.domain())));
+        }
+        var definition = virsh.definition(request.domain());
+        try (var domain = LockedDomain.lock(definition.uuid())) {
+            var domainSpec = toValidatedSpec(virsh, definition);
+            var retainedDisks = new AdoptionDiskSelector(context, request.diskChoice()).resolve(domain, domainSpec);
+            var transfer = new DiskTransfer(context);
+            var spec = transfer.planDisks(domainSpec, request.mirror(), retainedDisks);
+            context.conflictCheck().accept(spec);
+            context.requireEligibleServers(DiskTransfer.withoutMirroredDiskPaths(spec));
+            warnAboutLocalDisks(spec);
+            warnAboutHooksAndHugePages(virsh, definition);
+            if (retainedDisks.isEmpty()) {
+                transfer.requireSpace(spec.disks(), context.staging().settings().disksDir());
+                requireLoadableTpm(spec);
+            } else if (spec.mirroredDiskIndexes().size() != retainedDisks.get().originals().size()) {
+                throw retainedDisks.get().diskMismatchError();
+            }
+            if (request.dryRun()) {
+                return "%s can be adopted as %s at level %s. Nothing was changed."
+                        .formatted(request.domain(), spec.name(), levelName(spec));
+            }
+            adopt(domain, spec, transfer, retainedDisks);
+            boolean isMirrored = DiskTransfer.mirrorsGuestDisks(spec);
+            context.warn(
+                    "libvirt's own backups and snapshots do not work on an adopted VM. "
+                            + (isMirrored
+                                    ? "Use belay vm backup."
+                                    : "Back it up on the storage or in the guest."));
+            return "%1$s is adopted at level %2$s and is stopped.%3$s Start it with: belay vm start %1$s"
+                    .formatted(
+                            spec.name(),
+                            levelName(spec),
+                            isMirrored
+                                    ? " Belay uses copies of its disks; the original files are no longer updated."
+                                    : "");
+        }
+    }
+
+    private VmSpec toValidatedSpec(Virsh virsh, DomainDefinition definition) {
+        var existingSpec = AdoptedVms.specsByUuid(context.api().reader()).get(definition.uuid());
+        if (existingSpec != null) {
+            throw LibvirtJobContext.refusal("This VM is already adopted as '%s'.".formatted(existingSpec.name()));
+        }
+        var name =
+                request.name()
+                        .or(() -> VmMapping.nameFor(definition.name()))
+                        .orElseThrow(() -> LibvirtJobContext.refusal("Choose a name for the VM with --name."));
+        if (context.hasVm(name)) {
+            throw LibvirtJobContext.refusal(
+                    "Belay already has a VM named '%s'. Choose another name with --name."
+                            .formatted(name));
+        }
+        var spec = definition.toSpec(name, virsh::networkXml);
+        requireShutOffWithoutSnapshots(virsh);
+        if (spec.hardware().hasTpm()) {
+            virsh.checkVersion(true);
+        }
+        if (request.mirror() && spec.runsOnXen()) {
+            throw LibvirtJobContext.refusal(
+                    "The disks of a Xen guest cannot be mirrored. Move them to shared storage, and omit --mirror.");
+        }
+        return spec;
+    }
+
+    private void requireLoadableTpm(VmSpec spec) throws IOException {
+        for (var disk : spec.disks()) {
+            if (disk.isTpm()) {
+                TrialTpm.requireLoadable(context.staging().settings(), spec, DiskTransfer.file(disk));
+            }
+        }
+    }
+
+    private void warnAboutHooksAndHugePages(Virsh virsh, DomainDefinition definition) {
+        for (var hook : new LibvirtHook(virsh).thirdPartyHooks()) {
+            context.warn(
+                    "libvirt also runs the hook %s for Belay's trial starts, even while the VM runs on another server. If it claims a route or volume, make it exit when its input contains trial=\"yes\". See docs/libvirt.md."
+                            .formatted(hook));
+        }
+        if (definition.usesHugePages()) {
+            context.warn(
+                    "The VM uses huge pages, which Belay does not check. Reserve enough on each server, or it cannot fail over.");
+        }
+    }
+
+    /**
+     * Warns if a disk that should be on shared storage is on a local file system. Another server
+     * could have an outdated file at the same path, and no check would detect that.
+     */
+    private void warnAboutLocalDisks(VmSpec spec) throws IOException {
+        for (int index : DiskFiles.writableSharedIndexes(spec)) {
+            var file = DiskTransfer.file(spec.disks().get(index));
+            var type = Files.getFileStore(file).type();
+            if (Set.of("ext4", "xfs", "btrfs", "zfs").contains(type)) {
+                context.warn(
+                        "%s is on a local file system (%s). Unless the other servers mount this very file, a failover would boot other data; use --mirror then."
+                                .formatted(file, type));
+            }
+        }
+    }
+
+    private void requireShutOffWithoutSnapshots(Virsh virsh) {
+        refuseIfListed(
+                virsh.statusXml(request.domain()).isEmpty() ? List.of() : List.of(request.domain()),
+                "The VM is running. Shut it down first: virsh shutdown ");
+        refuseIfListed(
+                virsh.domains("--with-managed-save"),
+                "The VM has saved memory. Start it and shut it down, or discard that state: virsh managedsave-remove ");
+        if (virsh.driver() == AdoptedDomain.Driver.QEMU) {
+            refuseIfListed(
+                    virsh.domains("--with-snapshot"),
+                    "The VM has libvirt snapshots. Delete them with virsh snapshot-delete; to list them: virsh snapshot-list ");
+        }
+    }
+
+    private void refuseIfListed(List<String> domains, String message) {
+        if (domains.contains(request.domain())) {
+            throw LibvirtJobContext.refusal(message + Tool.shellQuote(request.domain()) + ".");
+        }
+    }
+
+    private void adopt(
+            LockedDomain domain, VmSpec spec, DiskTransfer transfer, Optional<RetainedDisks> retainedDisks)
+            throws IOException {
+        var directory = context.staging().reserveDirectory();
+        boolean vmMayExist = false;
+        try {
+            domain.claim(spec, false);
+            TrialStart.run(domain, spec, AdoptedVms.trialTpmLauncher(context.staging()));
+            // Check again, because someone may have started the domain before Belay's libvirt hook
+            // began to block manual starts.
+            requireShutOffWithoutSnapshots(Virsh.local());
+            var createRequest =
+                    retainedDisks.isPresent()
+                            ? retainedDisks.get().createRequest(spec)
+                            : new VmInput.Create(transfer.copyToStaging(spec, directory), false);
+            context.progress().disableCancellation();
+            vmMayExist = true;
+            var _ = context.requestSender().apply(spec.name(), createRequest);
+            context.awaitAdoptionState(spec.adopted().orElseThrow().uuid(), true);
+        } finally {
+            context.staging().releaseDirectory(directory);
+            // After the create request is sent, the VM may exist despite a failure here, so cleanup
+            // is left to the periodic tasks.
+            if (!vmMayExist) {
+                Directories.delete(directory);
+                domain.abandon();
+            }
+        }
+    }
+
+    private static String levelName(VmSpec spec) {
+        return spec.level().name().toLowerCase(Locale.ROOT);
+    }
+}

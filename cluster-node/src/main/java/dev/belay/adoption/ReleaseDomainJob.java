@@ -1,0 +1,201 @@
+package dev.belay.adoption;
+
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.Vm;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.model.ServerName;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.os.DurableFile;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.disk.TpmSlots;
+import dev.belay.qemu.libvirt.DomainDefinition;
+import dev.belay.qemu.libvirt.LockedDomain;
+import dev.belay.qemu.libvirt.Virsh;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/**
+ * Hands a stopped VM that Belay adopted from libvirt back to libvirt on this server. Any disks that
+ * Belay mirrors are copied to new files, because libvirt's original files are outdated. {@link
+ * #run} blocks.
+ */
+public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
+    private static final Path LIBVIRT_IMAGES_DIR = Path.of("/var/lib/libvirt/images");
+    private static final DateTimeFormatter TIMESTAMP_FORMAT =
+            DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss").withZone(ZoneOffset.UTC);
+
+    public String run() throws IOException {
+        var name = vm.spec().name();
+        var uuid = vm.spec().adopted().orElseThrow().uuid();
+        var newFiles = new LinkedHashMap<String, Path>();
+        try (var domain = LockedDomain.lock(uuid)) {
+            var latestSpec = specWithLatestDisks();
+            Virsh.local().checkVersion(false);
+            domain.define(vm.spec());
+            var definition = Virsh.local().definition(uuid);
+            requireSameDisks(definition);
+            String xml;
+            Path savedDefinition;
+            try {
+                new DiskTransfer(context).runQueued(latestSpec, () -> copyToLibvirt(latestSpec, newFiles));
+                xml = definition.withFiles(newFiles);
+                savedDefinition = domain.saveDefinition("released", xml);
+                requireVmUnchanged();
+            } catch (IOException | RuntimeException e) {
+                newFiles.values().forEach(file -> file.toFile().delete());
+                throw e;
+            }
+            context.progress().disableCancellation();
+            try {
+                var finalState = context.requestSender().apply(name, new VmInput.Delete(false));
+                if (finalState instanceof VmState.Absent absent && absent.lastEpoch().isAfter(vm.epoch())) {
+                    throw LibvirtJobContext.refusal(
+                            "The VM ran again at the last moment; belay vm disks lists its newest data.");
+                }
+                context.awaitAdoptionState(uuid, false);
+                domain.releaseToLibvirt(xml);
+            } catch (IOException | RuntimeException e) {
+                throw new IOException(
+                        "%s If belay vm list still shows the VM, release it again. Otherwise finish with: virsh define %s"
+                                .formatted(e.getMessage(), savedDefinition),
+                        e);
+            }
+        }
+        return "%s is back in libvirt on %s, and is no longer protected."
+                        .formatted(name, context.server())
+                + (newFiles.isEmpty()
+                        ? ""
+                        : " Its newest data is in %s. Once it works, delete its original files and Belay's copies (belay vm disks). Its snapshots and backups remain, but only belay vm restore can use them."
+                                .formatted(
+                                        newFiles.values().stream()
+                                                .map(Path::toString)
+                                                .collect(Collectors.joining(", "))));
+    }
+
+    /**
+     * Throws if the user has changed a mirrored disk's path or format in the domain XML. Only the
+     * original paths are replaced with the new files, so the VM would otherwise boot from outdated
+     * data.
+     */
+    private void requireSameDisks(DomainDefinition definition) {
+        var originals = DomainDefinition.of(vm.spec()).disks();
+        for (int index : vm.spec().mirroredDiskIndexes()) {
+            var original = originals.get(index);
+            if (definition.disks().stream()
+                    .noneMatch(disk ->
+                            disk.path().equals(original.path()) && disk.format().equals(original.format()))) {
+                throw LibvirtJobContext.refusal(
+                        "The definition on %s no longer has the %s disk %s. Undo that edit first."
+                                .formatted(context.server(), original.format(), DiskTransfer.file(original)));
+            }
+        }
+    }
+
+    /**
+     * Returns a specification in which each disk points to its latest data. If the VM has never
+     * started, that data is in the initial image.
+     */
+    private VmSpec specWithLatestDisks() throws IOException {
+        var spec = vm.spec();
+        if (!spec.isMirrored() || vm.upToDateServers().isEmpty()) {
+            for (var disk : spec.disks()) {
+                if (!Files.exists(DiskTransfer.file(disk))) {
+                    throw LibvirtJobContext.refusal(
+                            "%s is not on %s. Run this on the server that has it."
+                                    .formatted(DiskTransfer.file(disk), context.server()));
+                }
+            }
+            return spec;
+        }
+        if (!vm.upToDateServers().contains(context.server())) {
+            throw LibvirtJobContext.refusal(
+                    "%s has no up-to-date copy of the disks. Run this on %s."
+                            .formatted(
+                                    context.server(),
+                                    vm.upToDateServers().stream()
+                                            .map(ServerName::value)
+                                            .collect(Collectors.joining(" or "))));
+        }
+        var files = new DiskCopyFiles(context.staging().settings()).offlineFiles(spec, vm.diskHistory().withoutOrphanedDisks());
+        return spec.withDisks(
+                spec.disks().stream()
+                        .map(disk ->
+                                Optional.ofNullable(files.get(disk.name()))
+                                        .map(file ->
+                                                disk.withPath(file.toString()).withFormat("raw"))
+                                        .orElse(disk))
+                        .toList());
+    }
+
+    /**
+     * Copies the mirrored disks to new files for libvirt.
+     * @param newFiles receives each new file, keyed by the path that it replaces
+     */
+    private void copyToLibvirt(VmSpec latestSpec, Map<String, Path> newFiles) throws IOException {
+        var transfer = new DiskTransfer(context);
+        var originals = DomainDefinition.of(latestSpec).disks();
+        var timestamp = TIMESTAMP_FORMAT.format(Instant.now());
+        for (int index : latestSpec.mirroredDiskIndexes()) {
+            var disk = latestSpec.disks().get(index);
+            var original = DiskTransfer.file(originals.get(index));
+            var format = originals.get(index).format();
+            var originalDirectory = original.resolveSibling("");
+            var directory =
+                    Files.isDirectory(originalDirectory) && !original.startsWith("/dev")
+                            ? originalDirectory
+                            : Files.createDirectories(LIBVIRT_IMAGES_DIR);
+            var copy =
+                    directory.resolve(
+                            "%s-%s-%s.%s".formatted(latestSpec.name(), disk.name(), timestamp, format));
+            if (Files.exists(copy)) {
+                throw LibvirtJobContext.refusal(copy + " already exists. Try again.");
+            }
+            requireVmUnchanged();
+            transfer.requireSpace(List.of(disk), directory);
+            newFiles.put(original.toString(), copy);
+            transfer.copy(latestSpec, index, copy, format);
+            if (disk.isTpm()) {
+                restoreTpm(copy, original, timestamp);
+                Files.delete(copy);
+                newFiles.remove(original.toString());
+            }
+        }
+    }
+
+    /**
+     * Restores the TPM state. The state must be at a fixed path, so the outdated file is moved
+     * aside first.
+     */
+    private static void restoreTpm(Path tpmDisk, Path stateFile, String timestamp) throws IOException {
+        var state =
+                TpmSlots.load(Files.readAllBytes(tpmDisk))
+                        .orElseThrow(() ->
+                                LibvirtJobContext.refusal(
+                                        "The TPM's saved state is empty. Restore the VM from a backup."));
+        if (Files.exists(stateFile)) {
+            Files.move(stateFile, Path.of(stateFile + ".before-" + timestamp));
+        }
+        DurableFile.writeSecret(stateFile, state);
+    }
+
+    private void requireVmUnchanged() {
+        var lookup = Await.result(context.api().entities().lookUp(vm.spec().name()));
+        if (!(lookup.current()
+                && lookup.state() instanceof VmState.Stopped stopped
+                && stopped.vm().epoch().equals(vm.epoch())
+                && stopped.vm().spec().equals(vm.spec()))) {
+            throw LibvirtJobContext.refusal(
+                    "The VM was started or changed meanwhile, or the cluster has no quorum. Stop it, and try again.");
+        }
+    }
+}

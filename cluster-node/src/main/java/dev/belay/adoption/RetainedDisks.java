@@ -1,0 +1,87 @@
+package dev.belay.adoption;
+
+import dev.belay.decision.OrphanedDisks;
+import dev.belay.decision.VmInput;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.libvirt.DomainDefinition;
+import dev.belay.replica.HypervisorException;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/**
+ * The disk copies that remain from an earlier adoption of a libvirt domain, that is, from a period
+ * in which Belay managed the domain.
+ * @param vm the VM's name during that adoption
+ * @param originals the libvirt disks from which the copies were made; they lack everything that the
+ * VM wrote since
+ */
+record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> originals) {
+    static RetainedDisks of(VmName vm, OrphanedDisks orphanedDisks, DomainDefinition formerDefinition) {
+        boolean wasMirrored = orphanedDisks.disks().stream().anyMatch(disk -> !disk.isInternal());
+        return new RetainedDisks(
+                vm,
+                orphanedDisks,
+                formerDefinition.disks().stream()
+                        .filter(disk -> disk.isInternal() || (wasMirrored && !disk.readOnly()))
+                        .toList());
+    }
+
+    /**
+     * Returns whether the specification still refers to one of the outdated original files. A VM
+     * that is handed back to libvirt gets up-to-date files under new paths, but the TPM file keeps
+     * its path. The TPM is therefore ignored unless it is the only retained disk.
+     */
+    boolean supersedesFilesOf(VmSpec spec) {
+        return spec.disks().stream()
+                .anyMatch(disk -> indexOfOriginal(disk) >= 0 && (!disk.isTpm() || originals.size() == 1));
+    }
+
+    /** Fails unless every retained disk corresponds to a disk in the specification. */
+    void requireAllIn(VmSpec spec) {
+        if (originals.size() != orphanedDisks.disks().size()
+                || spec.disks().stream().filter(disk -> indexOfOriginal(disk) >= 0).count()
+                        != originals.size()) {
+            throw diskMismatchError();
+        }
+    }
+
+    /**
+     * Returns the retained copy of a libvirt disk. Disks are matched by path, because a device name
+     * such as {@code vda} changes when the disk moves to another bus.
+     */
+    Optional<DiskSpec> replacementFor(DiskSpec libvirtDisk) {
+        return Optional.of(indexOfOriginal(libvirtDisk)).filter(index -> index >= 0).map(orphanedDisks.disks()::get);
+    }
+
+    HypervisorException diskMismatchError() {
+        return LibvirtJobContext.refusal(
+                "The VM's disks differ from %s. Define it from its UUID.removed.xml in /var/lib/libvirt/belay, and omit --mirror."
+                        .formatted(description()));
+    }
+
+    VmInput.Request createRequest(VmSpec spec) {
+        return new VmInput.CreateWithDisks(
+                spec, false, Optional.of(orphanedDisks.lastEpoch()), new VmInput.AvailableDisks(vm, List.of(orphanedDisks)));
+    }
+
+    String description() {
+        return "the disks %s that '%s' left on %s (--with-old-disks=%s)"
+                .formatted(
+                        orphanedDisks.disks().stream()
+                                .map(DiskSpec::name)
+                                .collect(Collectors.joining(", ")),
+                        vm,
+                        orphanedDisks.upToDateServers().stream()
+                                .map(ServerName::value)
+                                .collect(Collectors.joining(" and ")),
+                        orphanedDisks.lastEpoch());
+    }
+
+    private int indexOfOriginal(DiskSpec libvirtDisk) {
+        return originals.stream().map(DiskSpec::path).toList().indexOf(libvirtDisk.path());
+    }
+}

@@ -1,5 +1,0 @@
-/** Finds the files of another hypervisor's VM, and converts its disks to raw files. */
-@NullMarked
-package dev.belay.foreign.disk;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,269 @@
+package dev.belay.importer;
+
+import dev.belay.input.NicAddresses;
+import dev.belay.input.Amounts;
+import dev.belay.model.spec.DiskBus;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.Firmware;
+import dev.belay.model.spec.GuestOs;
+import dev.belay.model.spec.Hardware;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.spec.NicSpec;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.spec.SpecReader;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * Chooses the virtual hardware for an imported VM. Belay never modifies a guest, so the hardware
+ * has to work with the drivers that the guest already has.
+ */
+final class HardwareMapper {
+    private final ForeignVm vm;
+    private final VmName name;
+    private final GuestOs guestOs;
+    private final NetworkMapper networkMapper;
+    private final List<String> summary = new ArrayList<>();
+    private final Set<String> warnings;
+
+    HardwareMapper(ForeignVm vm, VmName name, GuestOs guestOs, NetworkMapper networkMapper) {
+        this.vm = vm;
+        this.name = name;
+        this.guestOs = guestOs;
+        this.networkMapper = networkMapper;
+        this.warnings = new LinkedHashSet<>(vm.warnings());
+    }
+
+    static void checkLimits(ForeignVm vm) {
+        int internalDisks = (vm.firmware() == Firmware.UEFI_SECURE ? 1 : 0) + (vm.tpm() ? 1 : 0);
+        int maxDisks = SpecReader.MAX_DISKS - internalDisks;
+        if (vm.disks().size() > maxDisks) {
+            var reason = internalDisks == 0 ? "" : ", because Secure Boot and a TPM use one each";
+            throw limitExceeded(
+                    vm, vm.disks().size() + " disks", "at most " + maxDisks + reason, "Detach disks");
+        }
+        if (vm.nics().size() > SpecReader.MAX_NICS) {
+            throw limitExceeded(
+                    vm,
+                    vm.nics().size() + " NICs",
+                    "at most " + SpecReader.MAX_NICS,
+                    "Remove NICs");
+        }
+        if (vm.cpus() < 1 || vm.cpus() > SpecReader.MAX_CPUS) {
+            throw limitExceeded(
+                    vm,
+                    vm.cpus() + " CPUs",
+                    "1 to " + SpecReader.MAX_CPUS,
+                    "Change the CPU count");
+        }
+        if (vm.memoryMiB() < SpecReader.MIN_MEMORY_MIB
+                || vm.memoryMiB() > SpecReader.MAX_MEMORY_MIB) {
+            throw limitExceeded(
+                    vm,
+                    formatSize(vm.memoryMiB()) + " of memory",
+                    formatSize(SpecReader.MIN_MEMORY_MIB) + " to " + formatSize(SpecReader.MAX_MEMORY_MIB),
+                    "Change the memory size");
+        }
+        for (var disk : vm.disks()) {
+            if (sizeMiB(disk) > Amounts.MAX_DISK_MIB) {
+                throw limitExceeded(
+                        vm,
+                        "a disk of %s (%s)"
+                                .formatted(formatSize(sizeMiB(disk)), DescriptionValues.toDisplayText(disk.id(), 70)),
+                        "at most " + formatSize(Amounts.MAX_DISK_MIB),
+                        "Shrink or detach the disk");
+            }
+        }
+    }
+
+    private static ImportException limitExceeded(ForeignVm vm, String actual, String limit, String remedy) {
+        var subject = vm.name().map(text -> "VM " + DescriptionValues.quote(text)).orElse("The VM");
+        return new ImportException(
+                "%s has %s, but Belay supports %s.".formatted(subject, actual, limit),
+                remedy + " at the source, and export the VM again.");
+    }
+
+    VmMapping map() {
+        summary.add(
+                "%s: %s, %s%s, %d CPU%s, %s"
+                        .formatted(
+                                name,
+                                isWindows() ? "Windows" : "Linux",
+                                switch (vm.firmware()) {
+                                    case BIOS -> "BIOS";
+                                    case UEFI -> "UEFI";
+                                    case UEFI_SECURE -> "UEFI with Secure Boot";
+                                },
+                                vm.tpm() ? ", TPM" : "",
+                                vm.cpus(),
+                                vm.cpus() == 1 ? "" : "s",
+                                formatSize(vm.memoryMiB())));
+        var disks = mapDisks();
+        var nics = mapNics();
+        warnAboutFirmware();
+        if (isWindows()) {
+            warnings.add(
+                    "Windows keeps its clock in local time. Set timeZone if the guest's time zone differs from the servers'.");
+        }
+        var hardware =
+                Hardware.LEGACY
+                        .withTpm(Optional.of(vm.tpm()))
+                        .withUuid(vm.uuid().flatMap(DescriptionValues::parseUuid));
+        var spec =
+                VmSpec.of(name, (int) vm.memoryMiB())
+                        .withCpus(vm.cpus())
+                        .withGuestOs(guestOs)
+                        .withFirmware(vm.firmware())
+                        .withGuestAgent(vm.guestAgent())
+                        .withLevel(ProtectionLevel.RESTART)
+                        .withHardware(hardware)
+                        .withDisks(disks)
+                        .withNics(nics);
+        return new VmMapping(spec, vm.disks(), summary, List.copyOf(warnings));
+    }
+
+    private boolean isWindows() {
+        return guestOs == GuestOs.WINDOWS;
+    }
+
+    private List<DiskSpec> mapDisks() {
+        var disks = new ArrayList<DiskSpec>();
+        var disksWithoutSataPort = new ArrayList<String>();
+        int sataPortsNeeded = 0;
+        for (var disk : vm.disks()) {
+            var diskName = "disk" + (disks.size() + 1);
+            // Belay's virtio disks use virtio-blk. A Windows guest that used virtio-scsi may not
+            // have that driver.
+            boolean wasVirtioScsi = disk.controller().equals(DiskControllerNames.VIRTIO_SCSI);
+            boolean useSata = !disk.virtio() || (wasVirtioScsi && isWindows());
+            if (useSata && ++sataPortsNeeded > SpecReader.MAX_SATA_DEVICES) {
+                disksWithoutSataPort.add(diskName);
+                useSata = false;
+            }
+            int sizeMiB = (int) sizeMiB(disk);
+            var bus = useSata ? DiskBus.SATA : DiskBus.VIRTIO;
+            disks.add(
+                    new DiskSpec(
+                            diskName,
+                            DiskKind.MIRRORED,
+                            Optional.empty(),
+                            "raw",
+                            sizeMiB,
+                            false,
+                            bus));
+            summary.add(
+                    "  %s  %s%s%s"
+                            .formatted(
+                                    diskName,
+                                    sizeMiB == 0 ? "" : formatSize(sizeMiB) + ", ",
+                                    disk.location() instanceof ForeignVm.BlankDisk ? "empty, " : "",
+                                    describeChange(
+                                            disk.controller(),
+                                            useSata ? DiskControllerNames.SATA : DiskControllerNames.VIRTIO)));
+        }
+        if (disks.isEmpty()) {
+            warnings.add("The VM has no disks, so it has nothing to boot from.");
+        } else {
+            warnAboutController(vm.disks().getFirst().controller());
+        }
+        if (!disksWithoutSataPort.isEmpty()) {
+            warnings.add(
+                    "A VM has only %d SATA ports, so the guest needs a virtio driver for %s."
+                            .formatted(SpecReader.MAX_SATA_DEVICES, String.join(", ", disksWithoutSataPort)));
+        }
+        return disks;
+    }
+
+    private void warnAboutController(String bootController) {
+        if (isWindows() && !bootController.equals(DiskControllerNames.SATA) && !bootController.equals(DiskControllerNames.VIRTIO)) {
+            warnings.add(
+                    "Windows may not boot from SATA if it has never used it. In that case, start it once at the source with a SATA disk attached, and import it again.");
+        }
+        if (!isWindows()
+                && List.of(DiskControllerNames.VIRTIO_SCSI, DiskControllerNames.NVME, DiskControllerNames.XEN)
+                        .contains(bootController)) {
+            warnings.add(
+                    "The disks get different device names. Make sure that /etc/fstab and the boot loader refer to them by UUID or label.");
+        }
+    }
+
+    private List<NicSpec> mapNics() {
+        var nics = new ArrayList<NicSpec>();
+        var usedMacs = new HashSet<String>();
+        for (var nic : vm.nics()) {
+            var target = networkMapper.targetFor(nic.network()).orElseThrow();
+            var originalMac = nic.mac().flatMap(NicAddresses::parseMac).filter(mac -> !usedMacs.contains(mac));
+            var mac = originalMac.orElse(NicAddresses.generateMac(name, nics.size()));
+            for (int index = SpecReader.MAX_NICS; !usedMacs.add(mac); index++) {
+                mac = NicAddresses.generateMac(name, index);
+            }
+            var vlan = target.vlan().or(nic::vlan);
+            var spec = new NicSpec(target.bridge(), mac, Optional.empty(), nic.model());
+            nics.add(vlan.map(spec::withVlan).orElse(spec));
+            summary.add(
+                    "  nic%d  %s%s on %s%s, %s"
+                            .formatted(
+                                    nics.size(),
+                                    mac,
+                                    originalMac.isEmpty() ? " (new)" : "",
+                                    target.bridge(),
+                                    vlan.map(id -> " VLAN " + id).orElse(""),
+                                    describeChange(
+                                            nic.sourceModel(),
+                                            nic.model().name().toLowerCase(Locale.ROOT))));
+            if (target.vlan().isPresent()) {
+                warnings.remove(ImportWarnings.possibleVlan(nic.network()));
+                warnings.remove(ImportWarnings.unreadableVlan(nic.network()));
+            }
+            if (!networkMapper.hasBridge(target.bridge())) {
+                warnings.add(
+                        "This server has no bridge '%s'. Create it before you import the VM, or choose another with --network."
+                                .formatted(target.bridge()));
+            }
+        }
+        // The PCI slot of a NIC changes even if its model and MAC address stay the same.
+        if (!nics.isEmpty()) {
+            warnings.add(
+                    "The guest may treat each NIC as a new one. If it has a static IP address, set that again from its console.");
+        }
+        return nics;
+    }
+
+    private void warnAboutFirmware() {
+        if (vm.tpm()) {
+            warnings.add(
+                    "The TPM starts empty. If the guest uses %s, have the recovery key ready."
+                            .formatted(isWindows() ? "BitLocker" : "disk encryption"));
+        }
+        if (vm.firmware() != Firmware.BIOS) {
+            warnings.add(
+                    "UEFI boot entries are not carried over. The guest boots only if its EFI partition has \\EFI\\BOOT\\BOOTX64.EFI.");
+        }
+        if (vm.firmware() == Firmware.UEFI_SECURE) {
+            warnings.add(
+                    "Secure Boot excludes level system. To use that level, set firmware: uefi.");
+        }
+    }
+
+    private static String describeChange(String before, String after) {
+        return before.equals(after) ? after : "was %s, now %s".formatted(DescriptionValues.toDisplayText(before, 31), after);
+    }
+
+    private static long sizeMiB(ForeignVm.Disk disk) {
+        return Math.ceilDiv(Math.max(0, disk.sizeBytes().orElse(0L)), DescriptionValues.MIB);
+    }
+
+    private static String formatSize(long mib) {
+        if (mib >= DescriptionValues.MIB && mib % DescriptionValues.MIB == 0) {
+            return mib / DescriptionValues.MIB + " TiB";
+        }
+        return mib >= 1024 && mib % 1024 == 0 ? mib / 1024 + " GiB" : mib + " MiB";
+    }
+}

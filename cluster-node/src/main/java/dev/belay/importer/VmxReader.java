@@ -1,0 +1,215 @@
+package dev.belay.importer;
+
+import static dev.belay.importer.DescriptionValues.firstNonEmpty;
+import static dev.belay.importer.DescriptionValues.isFalse;
+import static dev.belay.importer.DescriptionValues.isTrue;
+import static dev.belay.importer.DescriptionValues.toKeyword;
+
+import java.io.ByteArrayOutputStream;
+import java.nio.charset.Charset;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Reads a VMware .vmx file. */
+final class VmxReader {
+    private static final Pattern TYPICAL_SETTING =
+            Pattern.compile(
+                    "(?i)\\s*+(config\\.version|virtualhw\\.version|memsize|guestos|encryption\\.data)\\s*+=");
+
+    /** The default boot order of VMware's BIOS. */
+    private static final List<String> BUSES_IN_BOOT_ORDER = List.of("ide", "scsi", "sata", "nvme");
+
+    private static final Pattern DRIVE =
+            Pattern.compile("((ide|scsi|sata|nvme)(\\d{1,3}):(\\d{1,3}))\\.present");
+    private static final Pattern DEVICE =
+            Pattern.compile("((ethernet|serial|pcipassthru|sharedfolder)(\\d{1,3}))\\.present");
+    private static final Pattern DELTA_DISK = Pattern.compile("-\\d{6}\\.vmdk$");
+
+    private final Map<String, String> settings = new HashMap<>();
+    private final ForeignVmBuilder builder = new ForeignVmBuilder();
+
+    private VmxReader() {}
+
+    static boolean matches(String text) {
+        return text.lines().anyMatch(line -> TYPICAL_SETTING.matcher(line).lookingAt());
+    }
+
+    static ForeignVm read(String text, Charset charset) {
+        var reader = new VmxReader();
+        var lines = text.lines().iterator();
+        for (int lineNumber = 1; lines.hasNext(); lineNumber++) {
+            reader.parseLine(lineNumber, lines.next().strip(), charset);
+        }
+        return reader.readVm();
+    }
+
+    private void parseLine(int lineNumber, String line, Charset charset) {
+        if (line.isEmpty() || line.startsWith("#")) {
+            return;
+        }
+        int separator = line.indexOf('=');
+        var value = line.substring(separator + 1).strip();
+        boolean quoted = value.startsWith("\"");
+        int end = value.indexOf(quoted ? '"' : '#', 1);
+        if (separator < 1 || (quoted && end < 0)) {
+            throw ForeignVmBuilder.malformedLineError(lineNumber, line);
+        }
+        value = value.substring(quoted ? 1 : 0, end < 0 ? value.length() : end).strip();
+        settings.put(toKeyword(line.substring(0, separator).strip()), unescape(value, charset));
+    }
+
+    /**
+     * Decodes escapes such as {@code |22}. Each escape is one byte, and several bytes may form one
+     * character.
+     */
+    private static String unescape(String value, Charset charset) {
+        var text = new StringBuilder();
+        var bytes = new ByteArrayOutputStream();
+        int position = 0;
+        while (position < value.length()) {
+            if (isEscape(value, position)) {
+                bytes.reset();
+                for (; isEscape(value, position); position += 3) {
+                    bytes.write(HexFormat.fromHexDigits(value, position + 1, position + 3));
+                }
+                text.append(bytes.toString(charset));
+            } else {
+                text.append(value.charAt(position++));
+            }
+        }
+        return text.toString();
+    }
+
+    private static boolean isEscape(String value, int position) {
+        return position + 2 < value.length()
+                && value.charAt(position) == '|'
+                && HexFormat.isHexDigit(value.charAt(position + 1))
+                && HexFormat.isHexDigit(value.charAt(position + 2));
+    }
+
+    private String get(String key) {
+        return settings.getOrDefault(key, "");
+    }
+
+    private boolean isEnabled(String key) {
+        return DescriptionValues.parseFlag(get(key), key);
+    }
+
+    /** Returns whether a VMware or VirtualBox firmware type means UEFI. */
+    static boolean isUefi(String type) {
+        return DescriptionValues.requireOneOf(toKeyword(type), "firmware", "bios", "efi", "efi32", "efi64", "efidual")
+                .startsWith("efi");
+    }
+
+    private ForeignVm readVm() {
+        if (settings.containsKey("encryption.data")) {
+            if (get("memsize").isEmpty()) {
+                throw new ImportException(
+                        "The VM is encrypted.", "Decrypt it in VMware, and copy it again.");
+            }
+            builder.warn(
+                    "The VM uses VMware's encryption. Decrypt any encrypted disks in VMware first.");
+        }
+        if (toKeyword(get("guestos")).startsWith("arm-")) {
+            throw ForeignVmBuilder.unsupportedArchitectureError(get("guestos"));
+        }
+        builder.name(get("displayname"));
+        builder.cpus(DescriptionValues.parseAmount(firstNonEmpty(get("numvcpus"), "1"), 1, "CPU count"));
+        builder.memory(get("memsize"), DescriptionValues.MIB);
+        builder.guestOs(GuestOsDetector.fromLabels(get("guestos")));
+        builder.firmware(isUefi(get("firmware")), isEnabled("uefi.secureboot.enabled"));
+        builder.tpm(isEnabled("vtpm.present"));
+        builder.uuid(get("uuid.bios"));
+        var bootOrder = List.of(toKeyword(get("bios.hddorder")).replace(" ", "").split(",", -1));
+        builder.checkBootOrder(bootOrder, slot -> isTrue(get(slot + ".present")));
+        presentDevices(DRIVE).stream()
+                .sorted(
+                        Comparator.<Matcher>comparingInt(key -> BUSES_IN_BOOT_ORDER.indexOf(key.group(2)))
+                                .thenComparingInt(key -> Integer.parseInt(key.group(3)))
+                                .thenComparingInt(key -> Integer.parseInt(key.group(4))))
+                .forEach(key -> readDrive(key.group(1), key.group(2), key.group(3), bootOrder));
+        presentDevices(DEVICE).stream()
+                .sorted(Comparator.comparingInt(key -> Integer.parseInt(key.group(3))))
+                .forEach(key -> readDevice(key.group(1), key.group(2)));
+        if (!get("usb.autoconnect.device0").isEmpty()) {
+            builder.warn(ImportWarnings.passthrough("USB", get("usb.autoconnect.device0")));
+        }
+        builder.warnIf(!get("checkpoint.vmstate").isEmpty(), ImportWarnings.SAVED_MEMORY);
+        return builder.build();
+    }
+
+    private List<Matcher> presentDevices(Pattern pattern) {
+        return settings.keySet().stream()
+                .sorted()
+                .map(pattern::matcher)
+                .filter(key -> key.matches() && isEnabled(key.group()))
+                .toList();
+    }
+
+    private void readDrive(String slot, String bus, String controllerIndex, List<String> bootOrder) {
+        var controller = bus + controllerIndex;
+        if (!get(controller + ".present").isEmpty() && !isEnabled(controller + ".present")) {
+            return;
+        }
+        var type = toKeyword(get(slot + ".devicetype"));
+        var file = get(slot + ".filename");
+        if (type.contains("cdrom")) {
+            builder.warnIf(DescriptionValues.extension(file).equals("iso"), ImportWarnings.attachedIso(file));
+            return;
+        }
+        if (type.contains("passthru")) {
+            builder.warn(ImportWarnings.passthrough("SCSI", slot));
+            return;
+        }
+        var format = Optional.of(DescriptionValues.extension(file)).filter("vmdk"::equals);
+        var model = bus.equals("scsi") ? get(controller + ".virtualdev") : bus;
+        builder.addDisk(
+                slot,
+                new ForeignVm.ImageFile(file, format, false),
+                DiskControllerNames.normalize(model, DiskControllerNames.SCSI),
+                Optional.empty(),
+                Optional.of((long) bootOrder.indexOf(slot)).filter(rank -> rank >= 0));
+        builder.warnIf(DELTA_DISK.matcher(toKeyword(DescriptionValues.fileName(file))).find(), ImportWarnings.SNAPSHOTS);
+        builder.warnIf(
+                toKeyword(get(slot + ".sharing")).equals("multi-writer")
+                        || List.of("virtual", "physical")
+                                .contains(toKeyword(get(controller + ".sharedbus"))),
+                ImportWarnings.sharedDisk(slot));
+    }
+
+    private void readDevice(String name, String kind) {
+        switch (kind) {
+            case "ethernet" -> readNic(name);
+            case "pcipassthru" -> builder.warn(ImportWarnings.passthrough("PCI", name));
+            case "serial" -> {
+                var target = get(name + ".filename");
+                boolean isPrinter = toKeyword(get(name + ".filetype")).equals("thinprint");
+                builder.warnIf(!target.isEmpty() && !isPrinter, ImportWarnings.serialPort(target));
+            }
+            default -> builder.warn(ImportWarnings.SHARED_DIRECTORY);
+        }
+    }
+
+    private void readNic(String name) {
+        var portGroup = firstNonEmpty(get(name + ".networkname"), get(name + ".dvs.portgroupid"));
+        var type = firstNonEmpty(get(name + ".connectiontype"), "bridged");
+        var hostNetwork = toKeyword(type).equals("custom") ? firstNonEmpty(get(name + ".vnet"), type) : type;
+        var staticMac = get(name + ".address");
+        var generatedMac = get(name + ".generatedaddress");
+        boolean isStatic = toKeyword(get(name + ".addresstype")).equals("static");
+        var nic =
+                builder.addNic(
+                        firstNonEmpty(portGroup, hostNetwork),
+                        isStatic ? firstNonEmpty(staticMac, generatedMac) : firstNonEmpty(generatedMac, staticMac),
+                        firstNonEmpty(get(name + ".virtualdev"), "vlance"),
+                        "");
+        builder.warnIf(!portGroup.isEmpty(), ImportWarnings.possibleVlan(portGroup));
+        builder.warnIf(isFalse(get(name + ".startconnected")), ImportWarnings.disconnectedDevice(nic));
+    }
+}

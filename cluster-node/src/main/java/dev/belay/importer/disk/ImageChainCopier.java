@@ -1,0 +1,142 @@
+package dev.belay.importer.disk;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.NullNode;
+import dev.belay.importer.disk.ImageChain.Layer;
+import dev.belay.os.Tool;
+import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.image.BlockMap;
+import dev.belay.qemu.image.QemuImgCommand;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.DoubleConsumer;
+
+/**
+ * Flattens a disk image and its parents into a raw file. QEMU converts the base layers. This class
+ * then applies any Hyper-V or ESXi delta disks, which hold the changes made after a snapshot.
+ */
+final class ImageChainCopier {
+    private final QemuSettings settings;
+    private final ImportMonitor monitor;
+
+    // Both lists are ordered from child to parent.
+    private final List<Layer> deltas;
+    private final List<Layer> baseLayers;
+
+    private long compressedBytes;
+    private long uncompressedBytes;
+
+    private ImageChainCopier(QemuSettings settings, ImageChain chain, ImportMonitor monitor) {
+        this.settings = settings;
+        this.monitor = monitor;
+        this.deltas = chain.layers().stream().takeWhile(Layer::isDelta).toList();
+        this.baseLayers = chain.layers().subList(deltas.size(), chain.layers().size());
+    }
+
+    /**
+     * Creates a copier and measures the data to copy. Truncated files are rejected, because QEMU
+     * would silently read the missing data as zeros.
+     */
+    static ImageChainCopier prepare(
+            QemuSettings settings, ImageChain chain, ImportMonitor monitor, Consumer<String> warningListener)
+            throws IOException {
+        var copier = new ImageChainCopier(settings, chain, monitor);
+        copier.requireSuccess(
+                BlockMap.read(
+                        settings,
+                        List.of(copier.qemuFilename()),
+                        range -> copier.measureRange(range, warningListener),
+                        _ -> monitor.check()));
+        return copier;
+    }
+
+    private void measureRange(BlockMap.Range range, Consumer<String> warningListener) {
+        if (range.compressed()) {
+            compressedBytes += range.length();
+            return;
+        }
+        uncompressedBytes += range.zero() ? 0 : range.length();
+        var layer = baseLayers.get(range.depth());
+        var extent = layer.extentAt(range.start());
+        long missingBytes = range.fileEnd() - extent.offset() - extent.length();
+        if (missingBytes > BlockMap.truncationTolerance(layer.format())) {
+            throw ImageChain.truncatedError(extent);
+        }
+        if (missingBytes > 0) {
+            warningListener.accept(
+                    "%s ends %d bytes early, which were imported as zeros. Check that the original has the same length."
+                            .formatted(extent.name(), missingBytes));
+        }
+    }
+
+    /** Returns an estimate of the space that the raw disk takes. */
+    long neededBytes() {
+        // Cap the estimate at the size of the files, because QEMU reports even the unallocated
+        // blocks of a VHDX as data.
+        return compressedBytes + Math.min(uncompressedBytes, totalBytes(baseLayers)) + totalBytes(deltas);
+    }
+
+    private static long totalBytes(List<Layer> layers) {
+        return layers.stream().mapToLong(Layer::fileBytes).sum();
+    }
+
+    private String qemuFilename() {
+        JsonNode backing = NullNode.getInstance();
+        for (var layer : baseLayers.reversed()) {
+            backing = ImageChain.qemuOptions(layer.file(), layer.format()).set("backing", backing);
+        }
+        return "json:" + backing;
+    }
+
+    private void requireSuccess(Tool.Result result) {
+        if (!result.isSuccess()) {
+            throw ImageChain.unreadableError(baseLayers.getFirst().file(), result.errorMessage());
+        }
+    }
+
+    void writeTo(Path target, DoubleConsumer progress) throws IOException {
+        double total = (double) Math.max(1, neededBytes());
+        long baseBytes = neededBytes() - totalBytes(deltas);
+        Files.createFile(target);
+        var command =
+                QemuImgCommand.convert(settings)
+                        .withLowPriority()
+                        .withoutSmallHoles()
+                        .withDirectWrites(DiskFiles.supportsDirectIo(target))
+                        .with("-O", "raw", qemuFilename(), target.toString());
+        requireSuccess(command.toTool().run(status -> progress.accept(status.processedBytes(baseBytes) / total)));
+        long bytesDone = baseBytes;
+        for (var delta : deltas.reversed()) {
+            try (var raw = new RawDiskWriter(target, monitor)) {
+                raw.setLength(delta.size());
+                for (var extent : delta.extents().entrySet()) {
+                    long bytesBefore = bytesDone;
+                    var file = extent.getValue();
+                    applyDelta(
+                            file,
+                            delta.format(),
+                            (offset, data, length) ->
+                                    raw.write(extent.getKey() + offset, data, length),
+                            fraction -> progress.accept((bytesBefore + fraction * file.length()) / total));
+                    bytesDone += file.length();
+                }
+            }
+        }
+    }
+
+    private static void applyDelta(FileSlice file, String format, VhdxReader.Sink sink, DoubleConsumer progress)
+            throws IOException {
+        try (var channel = FileChannel.open(file.file())) {
+            if (format.equals("vhdx")) {
+                new VhdxReader(channel, file.name()).copyChanges(sink, progress);
+            } else {
+                new EsxiDeltaReader(channel, file.name()).copyChanges(sink, progress);
+            }
+        }
+    }
+}

@@ -1,0 +1,221 @@
+package dev.belay.importer.disk;
+
+import dev.belay.importer.ForeignVm;
+import dev.belay.importer.ImportException;
+import dev.belay.importer.ImportOptions;
+import dev.belay.importer.VmMapping;
+import dev.belay.input.Amounts;
+import dev.belay.input.FieldReader;
+import dev.belay.job.ProgressStream;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.disk.ImportedDisks;
+import dev.belay.qemu.host.QemuSettings;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * The VMs to import from another hypervisor's export, and the data source of each disk. Creating a
+ * plan reads only metadata. Any method that accesses files blocks.
+ */
+public final class ImportPlan {
+    private static final long MIB = 1 << 20;
+
+    private final QemuSettings settings;
+    private final VmExport export;
+    private final List<VmMapping> vms;
+
+    /** The disks of all VMs, in order. */
+    private final List<Disk> disks = new ArrayList<>();
+
+    private final Map<VmName, ImportedDiskValidator> validators = new HashMap<>();
+
+    /**
+     * A disk to import.
+     * @param size the virtual size in bytes; 0 if it is not known until the file is unpacked
+     */
+    record Disk(
+            VmName vm,
+            DiskSpec spec,
+            ForeignVm.Disk foreignDisk,
+            DiskSource source,
+            long size,
+            ImportedDiskValidator validator) {}
+
+    private ImportPlan(QemuSettings settings, VmExport export, List<VmMapping> vms) {
+        this.settings = settings;
+        this.export = export;
+        this.vms = vms;
+    }
+
+    static ImportPlan of(
+            QemuSettings settings,
+            Path path,
+            ImportOptions options,
+            Map<String, Path> diskOverrides,
+            Set<String> bridges)
+            throws IOException {
+        if (!Files.exists(path)) {
+            throw new ImportException(
+                    "%s does not exist on server %s."
+                            .formatted(FileSlice.toDisplayText(path), settings.serverName()),
+                    "Copy or mount the export there, or select another server with --api.");
+        }
+        var export = VmExport.open(path);
+        var plan = new ImportPlan(settings, export, VmMapping.ofAll(export.vms(), options, bridges));
+        var diskIds =
+                plan.vms.stream()
+                        .flatMap(vm -> vm.sourceDisks().stream())
+                        .map(ForeignVm.Disk::id)
+                        .toList();
+        for (var id : diskOverrides.keySet()) {
+            if (id.isEmpty() ? diskIds.size() != 1 : !diskIds.contains(id)) {
+                throw new ImportException(
+                        id.isEmpty()
+                                ? "--disk needs an ID unless the source has exactly one disk."
+                                : "The source has no disk '%s'.".formatted(FieldReader.toDisplayText(id)),
+                        diskIds.isEmpty()
+                                ? "Remove --disk."
+                                : "Use --disk ID=PATH with one of: %s."
+                                        .formatted(FileSlice.toDisplayText(String.join(", ", diskIds))));
+            }
+        }
+        for (var vm : plan.vms) {
+            for (int i = 0; i < vm.sourceDisks().size(); i++) {
+                var disk = vm.sourceDisks().get(i);
+                var override =
+                        Optional.ofNullable(diskOverrides.getOrDefault(disk.id(), diskOverrides.get("")));
+                plan.addDisk(vm.spec(), i, disk, override);
+            }
+        }
+        return plan;
+    }
+
+    private ImportedDiskValidator validatorFor(VmSpec vm) {
+        return validators.computeIfAbsent(vm.name(), _ -> new ImportedDiskValidator());
+    }
+
+    private void addDisk(VmSpec vm, int index, ForeignVm.Disk disk, Optional<Path> override)
+            throws IOException {
+        var source =
+                override.isPresent()
+                        ? DiskSource.fromUserPath(settings, export, disk, override.get(), validatorFor(vm))
+                        : DiskSource.resolve(settings, export, disk, validatorFor(vm));
+        long size =
+                source instanceof DiskSource.Image image
+                        ? image.chain().top().size()
+                        : disk.sizeBytes().orElse(0L);
+        if (size > Amounts.MAX_DISK_MIB * MIB
+                || (size <= 0 && source instanceof DiskSource.Image)) {
+            throw new ImportException(
+                    "Disk %s has %d MiB, but a disk must have 1 to %d MiB."
+                            .formatted(FieldReader.toDisplayText(disk.id()), size / MIB, Amounts.MAX_DISK_MIB),
+                    "Remove the disk from the VM, and export it again.");
+        }
+        if (source instanceof DiskSource.Image(var chain)) {
+            validatorFor(vm).checkContent(disk, chain);
+        }
+        validatorFor(vm).registerUse(disk, source);
+        disks.add(new Disk(vm.name(), vm.disks().get(index), disk, source, size, validatorFor(vm)));
+    }
+
+    /**
+     * Returns the warnings for a VM, starting with those about its disks. Copying may add further
+     * warnings.
+     */
+    public List<String> warnings(VmMapping vm) {
+        return Stream.concat(validatorFor(vm.spec()).warnings().stream(), vm.warnings().stream())
+                .toList();
+    }
+
+    public List<VmMapping> vms() {
+        return vms;
+    }
+
+    /** Returns the errors that would make the import fail. A preview shows them as warnings. */
+    public List<ImportException> blockingErrors() {
+        var blockingErrors = new ArrayList<ImportException>();
+        for (var disk : disks) {
+            if (disk.source() instanceof DiskSource.Missing(var error)) {
+                blockingErrors.add(error);
+            }
+        }
+        return blockingErrors;
+    }
+
+    /**
+     * Returns a specification for display, in which each disk shows its source file and, if known,
+     * its size.
+     */
+    public VmSpec preview(VmMapping vm) {
+        return withDisks(
+                vm,
+                disk -> {
+                    var sizedDisk = disk.spec().withSizeMiB(toMiB(disk.size()));
+                    return switch (disk.source()) {
+                        case DiskSource.Image _, DiskSource.Packed _ ->
+                                sizedDisk.withPath(disk.source().files().getFirst().name());
+                        case DiskSource.Chunks(var directory) ->
+                                sizedDisk.withPath(FileSlice.toDisplayText(export.file() + "/" + directory));
+                        case DiskSource.Blank _, DiskSource.Missing _ -> sizedDisk;
+                    };
+                });
+    }
+
+    /**
+     * Returns the specification with empty disks, so that it can be validated before anything is
+     * copied.
+     */
+    public VmSpec withEmptyDisks(VmMapping vm) {
+        return withDisks(vm, disk -> disk.spec().withSizeMiB(Math.max(1, toMiB(disk.size()))));
+    }
+
+    /** Returns the final specification, whose disks refer to the files written by {@link #copy}. */
+    public VmSpec withCopiedDisks(VmMapping vm, Path directory) {
+        return withDisks(
+                vm,
+                disk -> {
+                    var file = targetFile(directory, disk);
+                    return disk.source() instanceof DiskSource.Blank
+                            ? disk.spec()
+                            : disk.spec()
+                                    .withPath(file.toString())
+                                    .withSizeMiB(toMiB(file.toFile().length()));
+                });
+    }
+
+    private VmSpec withDisks(VmMapping vm, Function<Disk, DiskSpec> diskMapper) {
+        return vm.spec()
+                .withDisks(
+                        disks.stream()
+                                .filter(disk -> disk.vm().equals(vm.spec().name()))
+                                .map(diskMapper)
+                                .toList());
+    }
+
+    private static int toMiB(long bytes) {
+        return Math.toIntExact(Math.ceilDiv(bytes, MIB));
+    }
+
+    static Path targetFile(Path directory, Disk disk) {
+        return directory.resolve(ImportedDisks.fileName(disk.vm(), disk.spec()));
+    }
+
+    /**
+     * Writes each disk to a raw file and flushes it. On failure, the caller must delete the
+     * directory.
+     */
+    void copy(Path directory, ImportMonitor monitor, ProgressStream listener) throws IOException {
+        new DiskCopier(settings, export, disks, directory, monitor, listener).run();
+    }
+}

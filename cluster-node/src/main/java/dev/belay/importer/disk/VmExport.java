@@ -1,0 +1,279 @@
+package dev.belay.importer.disk;
+
+import dev.belay.importer.VmDescriptionParser;
+import dev.belay.importer.ForeignVm;
+import dev.belay.importer.ImportException;
+import java.io.IOException;
+import java.net.URLDecoder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.StreamSupport;
+
+/**
+ * A VM exported from another hypervisor: a description file and disk files. They are in a
+ * directory, or in an OVA or XVA (XenServer) archive.
+ */
+final class VmExport {
+    private static final String HYPER_V_CONFIG_DIRECTORY = "Virtual Machines";
+    private static final String XVA_DESCRIPTION = "ova.xml";
+    private static final int MAX_DIRECTORY_ENTRIES = 10_000;
+
+    /**
+     * The globs are tried in order. XML and .conf come last, because some hypervisors put unrelated
+     * files of these types next to the description.
+     */
+    private static final List<String> DESCRIPTION_GLOBS =
+            List.of("*.{vmcx,VMCX}", "*.{ovf,vmx,ova,xva}", "*.{xml,XML,conf}");
+
+    private final Path file;
+    private final SourceDirectory directory;
+
+    /** Empty unless this is an OVA. */
+    private final Map<String, FileSlice> ovaMembers;
+
+    /** The name of the description in its directory or archive. */
+    private final String descriptionName;
+
+    private final byte[] description;
+
+    private VmExport(Path file, Map<String, FileSlice> ovaMembers, String descriptionName, byte[] description) {
+        this.file = file;
+        var parent = parent(file);
+        this.directory =
+                new SourceDirectory(
+                        parent.endsWith(HYPER_V_CONFIG_DIRECTORY) && descriptionName.matches("(?i).*\\.(vmcx|xml)")
+                                ? parent(parent)
+                                : parent);
+        this.ovaMembers = ovaMembers;
+        this.descriptionName = descriptionName;
+        this.description = description;
+    }
+
+    static Path parent(Path path) {
+        return path.resolve("..").normalize();
+    }
+
+    static VmExport open(Path path) throws IOException {
+        var file = Files.isDirectory(path) ? findDescription(path.toRealPath()) : path.toRealPath();
+        var wholeFile = FileSlice.of(file);
+        var head = wholeFile.head(512);
+        if (new String(head, StandardCharsets.ISO_8859_1).startsWith("VMA\0")
+                || file.toString().matches(".*\\.vma\\.(gz|lzo|zst)")) {
+            throw new ImportException(
+                    "%s is a Proxmox backup (VMA).".formatted(wholeFile.name()),
+                    "Restore it in Proxmox, and import the VM's .conf file and disks.");
+        }
+        if (!TarArchives.isArchive(head)) {
+            return new VmExport(file, Map.of(), String.valueOf(file.getFileName()), readLimited(wholeFile));
+        }
+        try (var tar = new TarArchives.SequentialReader(file)) {
+            var firstEntry = tar.next();
+            var firstName = firstEntry.map(entry -> TarArchives.normalizeName(entry.getName())).orElse("");
+            if (firstName.startsWith("Ref:")) {
+                throw new ImportException(
+                        "The XVA %s does not start with ova.xml.".formatted(wholeFile.name()),
+                        "Pack it in order: tar --sort=name -cf new.xva ova.xml Ref:*");
+            }
+            if (firstName.equals(XVA_DESCRIPTION)) {
+                var content = tar.readContent(firstEntry.orElseThrow(), VmDescriptionParser.MAX_BYTES);
+                return new VmExport(file, Map.of(), XVA_DESCRIPTION, content);
+            }
+        }
+        if (TarArchives.isGzip(head) || TarArchives.isZstd(head)) {
+            throw new ImportException(
+                    "%s is compressed, and is not an XVA.".formatted(wholeFile.name()),
+                    "Decompress it first.");
+        }
+        var ovaMembers = TarArchives.members(file);
+        var ovf =
+                ovaMembers.entrySet().stream()
+                        .filter(member -> isOvf(member.getKey()))
+                        .findFirst()
+                        .orElseThrow(() ->
+                                new ImportException(
+                                        "The archive %s has no .ovf file and does not start with ova.xml."
+                                                .formatted(wholeFile.name()),
+                                        "Extract it, and pass the VM's description file."));
+        return new VmExport(file, ovaMembers, ovf.getKey(), readLimited(ovf.getValue()));
+    }
+
+    /** Reads up to one byte beyond the limit, so that the parser can detect an oversized file. */
+    private static byte[] readLimited(FileSlice source) throws IOException {
+        return source.head(VmDescriptionParser.MAX_BYTES + 1);
+    }
+
+    private static boolean isOvf(String name) {
+        return name.matches("(?i).*\\.ovf");
+    }
+
+    private static SortedSet<String> list(Path directory, String glob) throws IOException {
+        try (var files = Files.newDirectoryStream(directory, glob)) {
+            return StreamSupport.stream(files.spliterator(), false)
+                    .limit(MAX_DIRECTORY_ENTRIES)
+                    .map(entry -> String.valueOf(entry.getFileName()))
+                    .filter(entry -> !TarArchives.isAppleDouble(entry))
+                    .collect(Collectors.toCollection(TreeSet::new));
+        }
+    }
+
+    private static Path findDescription(Path directory) throws IOException {
+        var hyperVDirectory = directory.resolve(HYPER_V_CONFIG_DIRECTORY);
+        var searchDirectory = Files.isDirectory(hyperVDirectory, LinkOption.NOFOLLOW_LINKS) ? hyperVDirectory : directory;
+        for (var glob : DESCRIPTION_GLOBS) {
+            var candidates = list(searchDirectory, glob);
+            if (candidates.size() > 1) {
+                throw new ImportException(
+                        "%s contains several VM descriptions: %s."
+                                .formatted(
+                                        FileSlice.toDisplayText(searchDirectory), FileSlice.toDisplayText(String.join(", ", candidates))),
+                        "Pass the path of one of them.");
+            }
+            if (!candidates.isEmpty()) {
+                return new SourceDirectory(directory).find(candidates.first(), searchDirectory).orElseThrow();
+            }
+        }
+        throw new ImportException(
+                "%s contains no VM description.".formatted(FileSlice.toDisplayText(directory)),
+                "Pass a Hyper-V export, or an .ova, .ovf, .vmx, .xva, Proxmox .conf or libvirt .xml file.");
+    }
+
+    Path file() {
+        return file;
+    }
+
+    SourceDirectory directory() {
+        return directory;
+    }
+
+    boolean isXva() {
+        return descriptionName.equals(XVA_DESCRIPTION) && !file.endsWith(XVA_DESCRIPTION);
+    }
+
+    List<ForeignVm> vms() {
+        return VmDescriptionParser.read(description);
+    }
+
+    boolean isOva() {
+        return !ovaMembers.isEmpty();
+    }
+
+    /**
+     * Returns the referenced file, or its numbered chunks if the file was split. The list is empty
+     * if nothing is found.
+     */
+    List<FileSlice> findParts(String reference) throws IOException {
+        var wholeFile = find(reference);
+        if (wholeFile.isPresent() || !isOvf(descriptionName)) {
+            return wholeFile.stream().toList();
+        }
+        var chunks = new ArrayList<FileSlice>();
+        while (true) {
+            var nextChunk = find(String.format(Locale.ROOT, "%s.%09d", reference, chunks.size()));
+            if (nextChunk.isEmpty()) {
+                break;
+            }
+            var chunk = nextChunk.get();
+            if (!chunks.isEmpty()
+                    && new String(chunk.head(4), StandardCharsets.ISO_8859_1).equals("KDMV")) {
+                throw new ImportException(
+                        "%s is a disk of its own, not a chunk.".formatted(chunk.name()),
+                        "Delete the VM's snapshots, and export it again.");
+            }
+            chunks.add(chunk);
+        }
+        return chunks;
+    }
+
+    /**
+     * Finds a referenced file. An OVF reference is tried both literally and URL-decoded, because
+     * many exporters omit the required URL encoding.
+     */
+    Optional<FileSlice> find(String reference) throws IOException {
+        var literalMatch = findFile(reference);
+        return literalMatch.isEmpty() && isOvf(descriptionName) ? findFile(unescape(reference)) : literalMatch;
+    }
+
+    private static String unescape(String url) {
+        try {
+            return URLDecoder.decode(url.replace("+", "%2B"), StandardCharsets.UTF_8);
+        } catch (IllegalArgumentException _) {
+            return url;
+        }
+    }
+
+    /**
+     * Returns the archive directory that contains the description, such as {@code vm/}; an empty
+     * string for the top level.
+     */
+    private String archivePrefix() {
+        return descriptionName.substring(0, descriptionName.lastIndexOf('/') + 1);
+    }
+
+    private Optional<FileSlice> findFile(String reference) throws IOException {
+        if (isOva()) {
+            return Optional.ofNullable(ovaMembers.get(TarArchives.normalizeName(archivePrefix() + reference)))
+                    .or(() -> Optional.ofNullable(ovaMembers.get(TarArchives.normalizeName(reference))));
+        }
+        var match = directory.find(reference, parent(file));
+        return match.isPresent() ? Optional.of(FileSlice.of(match.get())) : Optional.empty();
+    }
+
+    /** Looks up the checksums of the description and of the given files in the OVF manifests. */
+    List<FileChecksum> checksums(Collection<FileSlice> files) throws IOException {
+        if (!isOvf(descriptionName)) {
+            return List.of();
+        }
+        var usedFiles = new HashSet<>(files);
+        find(descriptionName).ifPresent(usedFiles::add);
+        var checksums = new ArrayList<FileChecksum>();
+        for (var manifest : manifests()) {
+            var text = new String(readLimited(manifest), StandardCharsets.UTF_8);
+            for (var line : FileChecksum.parseManifest(text).entrySet()) {
+                try {
+                    find(line.getKey())
+                            .filter(usedFiles::contains)
+                            .ifPresent(
+                                    usedFile -> checksums.add(new FileChecksum(usedFile, line.getValue())));
+                } catch (ImportException _) {
+                    // The file is outside the export, so the import does not use it.
+                }
+            }
+        }
+        return checksums;
+    }
+
+    /**
+     * Returns the manifest that has the same base name as the OVF file. If there is none, returns
+     * all manifests that do not belong to another OVF file.
+     */
+    private List<FileSlice> manifests() throws IOException {
+        var matchingManifest = find(descriptionName.replaceFirst("...$", "mf"));
+        if (matchingManifest.isPresent()) {
+            return List.of(matchingManifest.get());
+        }
+        Set<String> names = isOva() ? ovaMembers.keySet() : list(parent(file), "*.{mf,MF,ovf}");
+        var manifests = new ArrayList<FileSlice>();
+        for (var candidate : names) {
+            var ovf = candidate.replaceFirst("(?i)[.]mf$", ".ovf");
+            if (!ovf.equals(candidate)
+                    && candidate.startsWith(archivePrefix())
+                    && (ovf.equals(descriptionName) || !names.contains(ovf))) {
+                find(candidate).ifPresent(manifests::add);
+            }
+        }
+        return manifests;
+    }
+}

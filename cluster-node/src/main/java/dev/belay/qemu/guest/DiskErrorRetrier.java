@@ -1,0 +1,71 @@
+package dev.belay.qemu.guest;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Resumes a guest after an I/O error that was only a side effect of a bad sector.
+ *
+ * <p>When a read hits a bad sector, the storage daemon disconnects QEMU. All other pending requests
+ * then fail too, and QEMU pauses the guest. Errors that occur around the time of a failed read are
+ * therefore retried. Any other error is reported as a disk failure.
+ */
+public final class DiskErrorRetrier {
+    /** QEMU reports errors out of order, so the read error may arrive just after the pause. */
+    private static final Duration DECISION_DELAY = Duration.ofMillis(100);
+
+    /**
+     * How long after a read error other errors are attributed to it. For a mirrored disk, QEMU may
+     * take a second to report which copy failed.
+     */
+    private static final Duration READ_ERROR_WINDOW = Duration.ofSeconds(2);
+
+    /** More errors than this mean that the disk is failing. */
+    private static final int MAX_RETRIES_PER_PERIOD = 12;
+
+    private static final Duration RETRY_PERIOD = Duration.ofMinutes(1);
+
+    private final Runnable resumeGuest;
+
+    /** Guarded by this. */
+    private long lastReadErrorNanos = System.nanoTime() - READ_ERROR_WINDOW.toNanos();
+
+    /** Guarded by this. */
+    private long periodStartNanos;
+
+    /** Guarded by this. */
+    private int retriesInPeriod = MAX_RETRIES_PER_PERIOD;
+
+    /** Guarded by this. */
+    private boolean decisionPending;
+
+    public DiskErrorRetrier(Runnable resumeGuest) {
+        this.resumeGuest = resumeGuest;
+        this.periodStartNanos = System.nanoTime() - RETRY_PERIOD.toNanos();
+    }
+
+    /** Records that the guest or a disk copy job failed to read a sector. */
+    public synchronized void onReadError() {
+        lastReadErrorNanos = System.nanoTime();
+    }
+
+    /** Decides after a short delay whether to resume the guest or to run {@code reportFailure}. */
+    public synchronized void onGuestPaused(Runnable reportFailure) {
+        if (!decisionPending) {
+            decisionPending = true;
+            CompletableFuture.delayedExecutor(DECISION_DELAY.toMillis(), TimeUnit.MILLISECONDS)
+                    .execute(() -> (shouldRetry() ? resumeGuest : reportFailure).run());
+        }
+    }
+
+    private synchronized boolean shouldRetry() {
+        decisionPending = false;
+        var now = System.nanoTime();
+        if (now - periodStartNanos >= RETRY_PERIOD.toNanos()) {
+            periodStartNanos = now;
+            retriesInPeriod = 0;
+        }
+        return now - lastReadErrorNanos < READ_ERROR_WINDOW.toNanos() && retriesInPeriod++ < MAX_RETRIES_PER_PERIOD;
+    }
+}

@@ -1,0 +1,111 @@
+package dev.belay.qemu.guest;
+
+import dev.belay.os.Await;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.IntFunction;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Waits for free space when a guest's disk is on a full file system. This is not treated as a disk
+ * failure: the guest stays paused, sees no error, and retries the same write once there is space.
+ */
+public final class DiskFullHandler {
+    private static final Logger log = LoggerFactory.getLogger(DiskFullHandler.class);
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
+
+    /** With less free space than this, the guest would pause again immediately. */
+    private static final long MIN_FREE_BYTES = 1024 * 1024;
+
+    /**
+     * The write is retried periodically even if the free space has not grown, because the error may
+     * have another cause, such as a quota.
+     */
+    private static final int POLLS_PER_FORCED_RETRY = 15;
+
+    private final IntFunction<Optional<Path>> diskFile;
+    private final BooleanSupplier isRunning;
+    private final BooleanSupplier isPaused;
+    private final Runnable resumeGuest;
+    private final Consumer<String> waitListener;
+
+    /** A user-facing message, or empty if the guest is not waiting. */
+    private volatile Optional<String> waitReason = Optional.empty();
+
+    /**
+     * Creates the handler.
+     * @param diskFile returns a disk's file by index, or empty if the file is on another server
+     * @param isRunning whether the VM is still running on this server; the wait ends when this is
+     * false
+     * @param isPaused whether the guest is still paused on a disk error; checked after each retry
+     * @param resumeGuest resumes the guest, if that is currently allowed
+     * @param waitListener receives the reason repeatedly while the guest waits
+     */
+    public DiskFullHandler(
+            IntFunction<Optional<Path>> diskFile,
+            BooleanSupplier isRunning,
+            BooleanSupplier isPaused,
+            Runnable resumeGuest,
+            Consumer<String> waitListener) {
+        this.diskFile = diskFile;
+        this.isRunning = isRunning;
+        this.isPaused = isPaused;
+        this.resumeGuest = resumeGuest;
+        this.waitListener = waitListener;
+    }
+
+    public Optional<String> waitReason() {
+        return waitReason;
+    }
+
+    /** Starts waiting for free space in the background. QEMU has already paused the guest. */
+    public synchronized void onDiskFull(int diskIndex, String diskName) {
+        if (waitReason.isEmpty()) {
+            waitReason = Optional.of("its disk '%s' is out of space".formatted(diskName));
+            Thread.ofVirtual().name("room-" + diskName).start(() -> awaitFreeSpace(diskIndex, diskName));
+        }
+    }
+
+    private void awaitFreeSpace(int diskIndex, String diskName) {
+        var directory = diskFile.apply(diskIndex).map(Path::getParent);
+        var reason =
+                "its disk '%s' is out of space: %s is full"
+                        .formatted(
+                                diskName,
+                                directory.map(Path::toString)
+                                        .orElse("the disk directory on the other server"));
+        waitReason = Optional.of(reason);
+        log.warn("Guest is paused: {}", reason);
+        for (var poll = 1; isRunning.getAsBoolean() && Await.sleepMillis(POLL_INTERVAL.toMillis()); poll++) {
+            if ((poll % POLLS_PER_FORCED_RETRY == 0 || directory.filter(DiskFullHandler::hasFreeSpace).isPresent())
+                    && tryResume()) {
+                break;
+            }
+            waitListener.accept(reason);
+        }
+        waitReason = Optional.empty();
+        log.info(
+                "Guest is no longer waiting for space on disk '{}': space was freed or the VM has stopped",
+                diskName);
+    }
+
+    private boolean tryResume() {
+        resumeGuest.run();
+        return Await.sleepMillis(POLL_INTERVAL.toMillis()) && !isPaused.getAsBoolean();
+    }
+
+    private static boolean hasFreeSpace(Path directory) {
+        try {
+            return Files.getFileStore(directory).getUnallocatedSpace() >= MIN_FREE_BYTES;
+        } catch (IOException e) {
+            log.debug("Could not determine the free space in {}", directory, e);
+            return false;
+        }
+    }
+}

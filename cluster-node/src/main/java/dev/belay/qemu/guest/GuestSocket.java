@@ -1,0 +1,65 @@
+package dev.belay.qemu.guest;
+
+import dev.belay.replica.GuestChannel;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.io.UncheckedIOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.AsynchronousCloseException;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Path;
+import java.util.Arrays;
+
+/** A channel to a guest's screen or console through one of QEMU's Unix sockets. */
+public record GuestSocket(SocketChannel channel, GuestPauseTracker pauseTracker) implements GuestChannel {
+    private static final int MAX_READ_BYTES = 32 * 1024;
+
+    public static GuestSocket connect(Path socket, GuestPauseTracker pauseTracker) throws IOException {
+        var channel = SocketChannel.open(StandardProtocolFamily.UNIX);
+        try {
+            channel.connect(UnixDomainSocketAddress.of(socket));
+            return new GuestSocket(channel, pauseTracker);
+        } catch (IOException | RuntimeException e) {
+            channel.close();
+            throw e;
+        }
+    }
+
+    @Override
+    public byte[] read() throws IOException {
+        var bytes = ByteBuffer.allocate(MAX_READ_BYTES);
+        try {
+            return channel.read(bytes) < 0
+                    ? new byte[0]
+                    : Arrays.copyOf(bytes.array(), bytes.position());
+        } catch (AsynchronousCloseException e) {
+            // Another thread closed the channel, which counts as the end of the stream.
+            return new byte[0];
+        }
+    }
+
+    @Override
+    public void write(byte[] input) throws IOException {
+        try {
+            pauseTracker.awaitResume();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException();
+        }
+        var bytes = ByteBuffer.wrap(input);
+        while (bytes.hasRemaining()) {
+            channel.write(bytes);
+        }
+    }
+
+    @Override
+    public void close() {
+        try {
+            channel.close();
+        } catch (IOException e) {
+            throw new UncheckedIOException("Could not close a local socket", e);
+        }
+    }
+}

@@ -1,0 +1,131 @@
+package dev.belay.qemu.lockstep;
+
+import dev.belay.decision.replica.CheckpointDelayPolicy;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+
+/**
+ * Tracks a lockstep primary's checkpoints by observing QEMU's STOP and RESUME events. A checkpoint
+ * is a brief pause in which the guest's state is copied to the secondary. This class is
+ * thread-safe.
+ *
+ * <p>QEMU's checkpoint delay is the interval from one STOP to the next, and was measured to be
+ * accurate to about 30 ms. If a checkpoint starts sooner, either Belay forced it or the outputs of
+ * the primary and the secondary diverged.
+ */
+public final class CheckpointTracker {
+    private static final int HISTORY_SIZE = 64;
+    private static final long JITTER_NANOS = 40_000_000;
+    private static final double JITTER_FRACTION = 0.15;
+
+    /** Allows for checkpoints that are occasionally late on a busy machine. */
+    private static final long OVERDUE_NANOS = 500_000_000;
+
+    private record Checkpoint(long stopNanos, long resumeNanos, boolean causedByDivergence) {
+        private long pauseNanos() {
+            return resumeNanos - stopNanos;
+        }
+    }
+
+    /** Ordered from oldest to newest. */
+    private final Deque<Checkpoint> history = new ArrayDeque<>();
+
+    private long delayNanos;
+    private long lastStopNanos = -1;
+    private long lastEventNanos = System.nanoTime();
+    private long currentStopNanos = -1;
+    private boolean nextIsForced;
+    private boolean causedByDivergence;
+    private long count;
+    private long divergenceCount;
+    private long pausedNanos;
+
+    public CheckpointTracker(Duration delay) {
+        this.delayNanos = delay.toNanos();
+    }
+
+    /** Records a new delay. Setting the delay makes QEMU take a checkpoint immediately. */
+    synchronized void onDelayChanged(Duration delay) {
+        delayNanos = delay.toNanos();
+        nextIsForced = true;
+    }
+
+    /** Marks the next checkpoint as forced by Belay, so that it does not count as a divergence. */
+    synchronized void onCheckpointForced() {
+        nextIsForced = true;
+    }
+
+    /** Records the delay that QEMU already uses, without expecting a checkpoint. */
+    synchronized void restoreDelay(Duration delay) {
+        delayNanos = delay.toNanos();
+    }
+
+    /**
+     * Returns whether a periodic checkpoint is overdue. QEMU 11.1 and earlier schedule checkpoints
+     * by the wall clock. If that clock jumps back, checkpoints stop until it catches up, and any
+     * output that is waiting for a checkpoint stays blocked.
+     */
+    synchronized boolean isOverdue(long now) {
+        return currentStopNanos < 0 && now - lastEventNanos > delayNanos + OVERDUE_NANOS;
+    }
+
+    public synchronized void onEvent(String name, long now) {
+        lastEventNanos = now;
+        if (name.equals("STOP")) {
+            causedByDivergence = lastStopNanos >= 0 && now - lastStopNanos < minPeriodicIntervalNanos() && !nextIsForced;
+            nextIsForced = false;
+            currentStopNanos = now;
+            lastStopNanos = now;
+        } else if (name.equals("RESUME") && currentStopNanos >= 0) {
+            history.addLast(new Checkpoint(currentStopNanos, now, causedByDivergence));
+            if (history.size() > HISTORY_SIZE) {
+                history.removeFirst();
+            }
+            count++;
+            divergenceCount += causedByDivergence ? 1 : 0;
+            pausedNanos += now - currentStopNanos;
+            currentStopNanos = -1;
+        }
+    }
+
+    private double minPeriodicIntervalNanos() {
+        return delayNanos - Math.max(JITTER_NANOS, JITTER_FRACTION * delayNanos);
+    }
+
+    public synchronized long count() {
+        return count;
+    }
+
+    synchronized long divergenceCount() {
+        return divergenceCount;
+    }
+
+    synchronized long pausedMillis() {
+        return pausedNanos / 1_000_000;
+    }
+
+    /** Summarizes the checkpoints that ended after the given time. */
+    synchronized CheckpointDelayPolicy.Sample sampleSince(long since) {
+        var checkpoints = history.stream().filter(checkpoint -> checkpoint.resumeNanos() > since).toList();
+        return new CheckpointDelayPolicy.Sample(
+                checkpoints.size(),
+                (int) checkpoints.stream().filter(Checkpoint::causedByDivergence).count(),
+                Duration.ofNanos(
+                        checkpoints.stream()
+                                .mapToLong(Checkpoint::pauseNanos)
+                                .sorted()
+                                .skip(checkpoints.size() / 2)
+                                .findFirst()
+                                .orElse(0)));
+    }
+
+    synchronized long maxPauseMillisSince(long since) {
+        return history.stream()
+                        .filter(checkpoint -> checkpoint.resumeNanos() > since)
+                        .mapToLong(Checkpoint::pauseNanos)
+                        .max()
+                        .orElse(0)
+                / 1_000_000;
+    }
+}

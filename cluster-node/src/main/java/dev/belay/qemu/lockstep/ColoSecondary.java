@@ -1,0 +1,118 @@
+package dev.belay.qemu.lockstep;
+
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.model.PairAddress;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.qmp.QmpException;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.util.ArrayList;
+
+/** Opens the ports on which a lockstep secondary waits for its primary. All methods block. */
+public final class ColoSecondary {
+    private static final int MAX_PORT_ATTEMPTS = 5;
+
+    private final QemuSettings settings;
+    private final Replica replica;
+    private final int nicCount;
+    private final int diskCount;
+
+    public ColoSecondary(QemuSettings settings, Replica replica) {
+        this.settings = settings;
+        this.replica = replica;
+        this.nicCount = replica.manifest().spec().nics().size();
+        this.diskCount = replica.manifest().spec().disks().size();
+    }
+
+    public PairAddress listen(PairQmp qmp) {
+        var host = settings.nbdAddress();
+        qmp.setMigrationCapabilities(true, "x-colo", "return-path");
+        qmp.run(
+                "migrate-incoming",
+                QmpClient.arguments().put("uri", PairCommand.migrationUri(host, 0)));
+        var migrationPort = qmp.run("query-migrate").path("socket-address").path(0).path("port");
+        var nbdPort = startNbdServer(qmp, host);
+        var chardevs = qmp.chardevs();
+        var ports = new ArrayList<PairAddress.NicPorts>();
+        for (var nic = 0; nic < nicCount; nic++) {
+            var ids = PairCommand.secondaryChardevs(nic);
+            ports.add(
+                    new PairAddress.NicPorts(
+                            parsePort(chardevs.getOrDefault(ids.get(0), "")),
+                            parsePort(chardevs.getOrDefault(ids.get(1), ""))));
+        }
+        return new PairAddress(host, Integer.parseInt(migrationPort.asText()), nbdPort, ports);
+    }
+
+    /** Parses the port from a string such as {@code disconnected:tcp:127.0.0.1:4711,server=on}. */
+    public static int parsePort(String chardev) {
+        var address = chardev.split(",", 2)[0];
+        var digits = address.substring(address.lastIndexOf(':') + 1);
+        if (!digits.matches("\\d{1,5}")) {
+            throw new HypervisorException(
+                    "Cannot parse the NIC filter's port from QEMU's reply '" + chardev + "'.",
+                    true);
+        }
+        return Integer.parseInt(digits);
+    }
+
+    /**
+     * Exports the disks and returns the port. QEMU cannot report an automatically assigned port, so
+     * this method picks a free port itself, and retries if another process takes the port first.
+     */
+    private int startNbdServer(PairQmp qmp, String host) {
+        for (var attempt = 1; ; attempt++) {
+            var port = findFreePort(host);
+            try {
+                qmp.run("nbd-server-start", nbdServerArguments(host, port));
+                for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
+                    qmp.run(
+                            "block-export-add",
+                            QmpClient.arguments()
+                                    .put("type", "nbd")
+                                    .put("id", PairCommand.secondaryExportName(diskIndex))
+                                    .put("node-name", PairCommand.parentNodeName(diskIndex))
+                                    .put("name", PairCommand.secondaryExportName(diskIndex))
+                                    .put("writable", true));
+                }
+                return port;
+            } catch (QmpException e) {
+                if (attempt == MAX_PORT_ATTEMPTS || e.kind() != QmpException.Kind.REFUSED) {
+                    throw new HypervisorException(
+                            "The secondary of "
+                                    + replica.runRight().vm()
+                                    + " cannot listen on "
+                                    + host
+                                    + ": "
+                                    + e.description(),
+                            true);
+                }
+            }
+        }
+    }
+
+    private static ObjectNode nbdServerArguments(String host, int port) {
+        var server = QmpClient.arguments();
+        server.putObject("addr")
+                .put("type", "inet")
+                .putObject("data")
+                .put("host", host)
+                .put("port", Integer.toString(port));
+        return server;
+    }
+
+    private static int findFreePort(String host) {
+        try (var socket = new ServerSocket(0, 1, InetAddress.getByName(host))) {
+            return socket.getLocalPort();
+        } catch (IOException e) {
+            throw new HypervisorException(
+                    "Cannot allocate a port on " + host + ": " + e.getMessage(), true);
+        }
+    }
+}

@@ -1,0 +1,130 @@
+package dev.belay.qemu.lockstep;
+
+import dev.belay.qemu.replication.PairQmp;
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.qemu.replication.PairQmp.Command;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.qmp.QmpException;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Works around a bug in QEMU 11.1 and earlier that loses track of an emulated guest's memory
+ * writes. When QEMU syncs its dirty bitmap, it re-arms write tracking only if it finds a newly
+ * dirty page (physical_memory_sync_dirty_bitmap in migration/ram.c). The last sync of a migration
+ * often finds no such page. That is harmless in a normal migration, but in lockstep the source
+ * guest keeps running. Until it next switches address spaces, its writes to the affected pages
+ * would be missing from the secondary's memory.
+ *
+ * <p>A virtual CPU re-arms tracking whenever the memory map changes. While the guest is paused,
+ * this class therefore changes the mapping of a BIOS memory window and changes it back. KVM is
+ * unaffected, because the kernel tracks writes.
+ */
+public final class DirtyTrackingWorkaround {
+    private static final Logger log = LoggerFactory.getLogger(DirtyTrackingWorkaround.class);
+
+    /**
+     * The I/O port for selecting a PCI register. The register is then accessed through {@link
+     * #PCI_CONFIG_DATA}.
+     */
+    private static final int PCI_CONFIG_ADDRESS = 0xcf8;
+
+    private static final int PCI_CONFIG_DATA = 0xcfc;
+    private static final long HOST_BRIDGE = 0x8000_0000L;
+
+    /**
+     * Maps the PCI ID of each QEMU chipset to the host bridge register that controls a BIOS window.
+     */
+    private static final Map<Long, Integer> BIOS_WINDOW_REGISTERS =
+            Map.of(0x1237_8086L, 0x5d, 0x29c0_8086L, 0x95);
+
+    /**
+     * Each register controls two windows. These bits select whether each window is read from RAM.
+     */
+    private static final long READ_ENABLE_BITS = 0x11;
+
+    private final PairQmp qmp;
+
+    /** Assumed to be true until {@link #detectEmulation} has run. */
+    private boolean emulated = true;
+
+    public DirtyTrackingWorkaround(PairQmp qmp) {
+        this.qmp = qmp;
+    }
+
+    /** Checks for emulation. Call this while the guest still runs, to keep its pause short. */
+    public void detectEmulation() {
+        emulated = !qmp.run("query-accelerators").path("enabled").asText().equals("kvm");
+    }
+
+    /**
+     * Re-arms write tracking for all pages. The guest must be paused, and stays paused. This method
+     * blocks.
+     */
+    public void rearmTracking() {
+        if (!emulated) {
+            return;
+        }
+        // Preserve the guest's register selection, because the guest may have been paused between
+        // selecting a register and accessing it.
+        var savedAddress = parseNumber(runMonitorCommands(portReadCommand('w', PCI_CONFIG_ADDRESS)));
+        try {
+            var register =
+                    BIOS_WINDOW_REGISTERS.get(parseNumber(runMonitorCommands(portWriteCommand('w', PCI_CONFIG_ADDRESS, HOST_BRIDGE), portReadCommand('w', PCI_CONFIG_DATA))));
+            if (register == null) {
+                log.warn(
+                        "Unknown chipset for this machine type; under emulation, the secondary may diverge from the primary");
+                return;
+            }
+            var port = PCI_CONFIG_DATA + (register & 3);
+            var savedMapping =
+                    parseNumber(
+                            runMonitorCommands(
+                                    portWriteCommand('w', PCI_CONFIG_ADDRESS, HOST_BRIDGE | (register & ~3)),
+                                    portReadCommand('b', port)));
+            runMonitorCommands(portWriteCommand('b', port, savedMapping ^ READ_ENABLE_BITS), portWriteCommand('b', port, savedMapping));
+        } finally {
+            runMonitorCommands(portWriteCommand('w', PCI_CONFIG_ADDRESS, savedAddress));
+        }
+    }
+
+    private static String portReadCommand(char size, int port) {
+        return "i /%s %#x".formatted(size, port);
+    }
+
+    private static String portWriteCommand(char size, int port, long value) {
+        return "o /%s %#x %#x".formatted(size, port, value);
+    }
+
+    private static long parseNumber(String reply) {
+        try {
+            return Long.decode(reply.substring(reply.indexOf('=') + 1).strip());
+        } catch (NumberFormatException e) {
+            throw QmpException.refused("reading a port", e.getClass().getSimpleName(), reply);
+        }
+    }
+
+    /** Runs all commands, even if some fail, and returns the reply to the last command. */
+    private String runMonitorCommands(String... lines) {
+        var replies =
+                qmp
+                        .runAll(
+                                Stream.of(lines)
+                                        .map(line ->
+                                                new Command(
+                                                        "human-monitor-command",
+                                                        QmpClient.arguments()
+                                                                .put("command-line", line))))
+                        .stream()
+                        .map(JsonNode::asText)
+                        .toList();
+        for (int i = 0; i < lines.length; i++) {
+            if (lines[i].startsWith("o") && !replies.get(i).isBlank()) {
+                log.warn("QEMU rejected '{}': {}", lines[i], replies.get(i));
+            }
+        }
+        return replies.getLast();
+    }
+}

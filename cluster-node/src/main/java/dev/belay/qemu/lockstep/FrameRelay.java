@@ -1,0 +1,160 @@
+package dev.belay.qemu.lockstep;
+
+import dev.belay.os.KernelSocket;
+import dev.belay.qemu.network.Taps;
+import dev.belay.qemu.replica.Replica;
+import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the I/O thread for {@link HeldFrames}, which delays a lockstep primary's IPv6 output until
+ * the next checkpoint. The thread captures frames at the guest's tap, and passes them back to QEMU
+ * once they are safe to send. To detect checkpoints, it also sends <em>tickets</em>: marker packets
+ * that QEMU holds until a checkpoint.
+ */
+final class FrameRelay {
+    private static final Logger log = LoggerFactory.getLogger(FrameRelay.class);
+    private static final int AF_PACKET = 17;
+    private static final int SOL_PACKET = 263;
+    private static final int PACKET_VNET_HDR = 15;
+    private static final int PACKET_IGNORE_OUTGOING = 23;
+    private static final int SOL_SOCKET = 1;
+    private static final int SO_RCVBUFFORCE = 33;
+    private static final short ALL_PROTOCOLS = Short.reverseBytes((short) 3);
+
+    /**
+     * The size of the largest TCP segment plus its headers. QEMU's redirector filter has the same
+     * limit.
+     */
+    private static final int MAX_PACKET_BYTES = 65536 + 1024;
+
+    /**
+     * Limits the ticket rate: QEMU queues only 1,024 tickets, and a checkpoint may be 10 s away.
+     */
+    private static final Duration TICKET_INTERVAL = Duration.ofMillis(10);
+
+    private static final Duration IDLE_POLL_INTERVAL = Duration.ofMillis(100);
+    private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
+
+    private final Replica replica;
+    private final KernelSocket tap;
+    private final SocketChannel qemu;
+    private final HeldFrames frames = new HeldFrames(ThreadLocalRandom.current().nextLong());
+    private final CountDownLatch drained = new CountDownLatch(1);
+    private volatile boolean finishing;
+    private long nextTicketNanos = System.nanoTime();
+    private long nextProbeNanos = System.nanoTime();
+
+    private FrameRelay(Replica replica, KernelSocket tap, SocketChannel qemu) {
+        this.replica = replica;
+        this.tap = tap;
+        this.qemu = qemu;
+    }
+
+    static FrameRelay start(Replica replica, String device, Path redirector) throws IOException {
+        var tap = KernelSocket.open(AF_PACKET, 0);
+        try {
+            tap.attachFilter(HeldFrames.FILTER.stream().mapToLong(Long::longValue).toArray());
+            tap.setOption(SOL_PACKET, PACKET_VNET_HDR, intOption(1));
+            tap.setOption(SOL_PACKET, PACKET_IGNORE_OUTGOING, intOption(1));
+            // This socket also receives the frames that are passed back to QEMU. They must not fill
+            // the buffer, or a ticket could be lost.
+            tap.setOption(SOL_SOCKET, SO_RCVBUFFORCE, intOption(2 * HeldFrames.MAX_BYTES));
+            tap.bind(
+                    ByteBuffer.allocate(20)
+                            .order(ByteOrder.nativeOrder())
+                            .putShort((short) AF_PACKET)
+                            .putShort(ALL_PROTOCOLS)
+                            .putInt(Taps.index(device))
+                            .rewind());
+            var relay =
+                    new FrameRelay(
+                            replica,
+                            tap,
+                            SocketChannel.open(UnixDomainSocketAddress.of(redirector)));
+            // A virtual thread would pin its carrier in the native call.
+            Thread.ofPlatform().daemon().name("ipv6-" + device).start(relay::run);
+            return relay;
+        } catch (IOException | RuntimeException e) {
+            tap.close();
+            throw e;
+        }
+    }
+
+    private static ByteBuffer intOption(int value) {
+        return ByteBuffer.allocate(Integer.BYTES).order(ByteOrder.nativeOrder()).putInt(0, value);
+    }
+
+    /** Sends all frames that are still held, and stops the thread. */
+    void finish() {
+        finishing = true;
+        try {
+            if (!drained.await(1, TimeUnit.SECONDS)) {
+                log.warn("{}: held IPv6 packets were dropped", replica.runRight());
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void run() {
+        try (tap;
+                qemu) {
+            try {
+                while (!finishing && replica.isRunning() && !replica.isDetached()) {
+                    relayOnce();
+                }
+                if (finishing) {
+                    send(frames.release(Long.MAX_VALUE));
+                }
+            } finally {
+                drained.countDown();
+            }
+        } catch (IOException e) {
+            if (replica.isRunning() && !finishing) {
+                log.warn("{}: IPv6 is blocked until lockstep is restarted", replica.runRight(), e);
+            }
+        }
+    }
+
+    private void relayOnce() throws IOException {
+        tap.setReceiveTimeout(frames.needsTicket() ? TICKET_INTERVAL : IDLE_POLL_INTERVAL);
+        byte[] packet;
+        try {
+            packet = tap.receive(MAX_PACKET_BYTES).array();
+        } catch (IOException _) {
+            // Either the receive timed out, or a packet used an offload type that packet sockets do
+            // not support.
+            packet = new byte[0];
+        }
+        send(frames.accept(packet));
+        long now = System.nanoTime();
+        if (!frames.isEmpty() && now - nextProbeNanos >= 0) {
+            nextProbeNanos = now + PROBE_INTERVAL.toNanos();
+            send(List.of(HeldFrames.probe()));
+        }
+        if (frames.needsTicket() && now - nextTicketNanos >= 0) {
+            nextTicketNanos = now + TICKET_INTERVAL.toNanos();
+            send(List.of(frames.ticket()));
+        }
+    }
+
+    private void send(List<ByteBuffer> messages) throws IOException {
+        for (var message : messages) {
+            while (message.hasRemaining()) {
+                qemu.write(message);
+            }
+        }
+    }
+}

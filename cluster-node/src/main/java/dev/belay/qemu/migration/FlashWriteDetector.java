@@ -1,0 +1,46 @@
+package dev.belay.qemu.migration;
+
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.replica.HypervisorException;
+import java.util.Optional;
+
+/**
+ * Detects whether UEFI writes a variable while the guest's memory is being copied. QEMU does not
+ * resend the flash memory after such a write, so the target server would store stale bytes on disk,
+ * and the VM might never boot again. All methods block.
+ */
+final class FlashWriteDetector {
+    private static final String BITMAP = "flash-written";
+
+    private final PairQmp qmp;
+
+    /** Empty if the VM has no UEFI flash. */
+    private final Optional<String> flashNode;
+
+    FlashWriteDetector(PairQmp qmp, VmSpec spec) {
+        this.qmp = qmp;
+        this.flashNode = spec.flashDiskIndex().map(QemuCommand::topNodeName);
+    }
+
+    /**
+     * Starts tracking, clearing any bitmap left by an aborted migration. Call this before the first
+     * page is sent.
+     */
+    void start() {
+        flashNode.ifPresent(flash -> {
+            qmp.addBitmap(flash, BITMAP);
+            qmp.run("block-dirty-bitmap-clear", PairQmp.bitmapRef(flash, BITMAP));
+        });
+    }
+
+    /** Throws if the flash was written. Call this once the guest is paused for the switchover. */
+    void throwIfWritten() {
+        if (flashNode.filter(flash -> qmp.dirtyBytes(flash).getOrDefault(BITMAP, 0L) > 0).isPresent()) {
+            throw new HypervisorException(
+                    "the firmware wrote a UEFI variable during the memory copy, which is normal while the guest is booting",
+                    true);
+        }
+    }
+}

@@ -1,0 +1,122 @@
+package dev.belay.qemu.migration;
+
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.SyncProgressTracker;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.model.PairAddress;
+import dev.belay.os.Await;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.replica.HypervisorException;
+import java.time.Duration;
+import java.util.Set;
+
+/**
+ * Uses QEMU's live migration to copy a running guest's memory to another server. All methods block.
+ */
+public final class MemoryCopy {
+    private static final int MIN_DOWNTIME_MILLIS = 20;
+
+    private static final int MAX_DOWNTIME_MILLIS = 2_000;
+    private static final double DOWNTIME_GROWTH_FACTOR = 1.25;
+
+    private static final Set<String> TERMINAL_STATUSES = Set.of("failed", "cancelled", "completed", "none");
+
+    private final PairQmp qmp;
+    private final PairAddress peerAddress;
+    private final String extraCapability;
+
+    /**
+     * Creates a copy operation.
+     * @param extraCapability an additional QEMU migration capability to enable
+     */
+    public MemoryCopy(PairQmp qmp, PairAddress peerAddress, String extraCapability) {
+        this.qmp = qmp;
+        this.peerAddress = peerAddress;
+        this.extraCapability = extraCapability;
+    }
+
+    /**
+     * Copies memory until QEMU pauses the guest for the switchover.
+     * @param parameters additional migration parameters
+     * @param checkAborted throws to abort the copy
+     */
+    public void run(ObjectNode parameters, SyncProgressTracker progress, Runnable checkAborted) {
+        qmp.setMigrationCapabilities(true, "return-path", "pause-before-switchover", extraCapability);
+        qmp.run(
+                "migrate-set-parameters",
+                parameters.put("max-bandwidth", 0).put("downtime-limit", downtimeLimitMillis(0)));
+        qmp.run(
+                "migrate",
+                QmpClient.arguments()
+                        .put("uri", PairCommand.migrationUri(peerAddress.host(), peerAddress.migrationPort())));
+        var passes = 1;
+        while (true) {
+            checkAborted.run();
+            var migration = qmp.run("query-migrate");
+            var status = migration.path("status").asText();
+            if (status.equals("pre-switchover")) {
+                progress.reportPercent(100);
+                return;
+            }
+            throwIfEnded(status, migration);
+            var ram = migration.path("ram");
+            progress.reportPercent(
+                    SyncProgressTracker.percent(
+                            ram.path("total").asLong() - ram.path("remaining").asLong(),
+                            ram.path("total").asLong()));
+            // Zero pages count as progress, although their contents are not sent.
+            progress.recordProgress(
+                    ram.path("normal-bytes").asLong()
+                            + ram.path("duplicate").asLong() * ram.path("page-size").asLong(),
+                    ram.path("remaining").asLong());
+            var reportedPasses = ram.path("dirty-sync-count").asInt();
+            if (reportedPasses > passes) {
+                passes = reportedPasses;
+                qmp.run(
+                        "migrate-set-parameters",
+                        QmpClient.arguments().put("downtime-limit", downtimeLimitMillis(passes)));
+            }
+            Await.sleepMillis(4);
+        }
+    }
+
+    /**
+     * Returns the longest allowed switchover pause. The limit grows with each pass over the guest's
+     * memory, so that the copy finishes even for a write-heavy guest.
+     */
+    static int downtimeLimitMillis(int passes) {
+        return (int) Math.min(MAX_DOWNTIME_MILLIS, MIN_DOWNTIME_MILLIS * Math.pow(DOWNTIME_GROWTH_FACTOR, passes));
+    }
+
+    /**
+     * Performs the switchover and waits for the expected migration status.
+     * @return false on timeout
+     */
+    public boolean finish(String expectedStatus, Duration timeout, Runnable checkAborted) {
+        qmp.run("migrate-continue", QmpClient.arguments().put("state", "pre-switchover"));
+        return Await.until(
+                timeout,
+                () -> {
+                    checkAborted.run();
+                    var migration = qmp.run("query-migrate");
+                    var status = migration.path("status").asText();
+                    if (!status.equals(expectedStatus)) {
+                        throwIfEnded(status, migration);
+                    }
+                    return status.equals(expectedStatus);
+                });
+    }
+
+    private static void throwIfEnded(String status, JsonNode migration) {
+        if (TERMINAL_STATUSES.contains(status)) {
+            throw new HypervisorException(
+                    "the memory copy ended with status '"
+                            + status
+                            + "': "
+                            + migration.path("error-desc").asText("no reason given"),
+                    true);
+        }
+    }
+}

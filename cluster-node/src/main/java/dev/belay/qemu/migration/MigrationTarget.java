@@ -1,0 +1,126 @@
+package dev.belay.qemu.migration;
+
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.Takeover;
+import dev.belay.decision.VmInput.Timing;
+import dev.belay.model.PairAddress;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.host.LapTimer;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.StorageDaemon;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * Runs the target side of a live migration: receives the guest and resumes it. All methods block.
+ */
+public final class MigrationTarget {
+    private static final Duration ARRIVAL_TIMEOUT = Duration.ofSeconds(2);
+
+    /**
+     * The source releases its disk locks when it exits. If the source server has failed, the shared
+     * storage releases them only after a timeout.
+     */
+    private static final Duration DISK_LOCK_TIMEOUT = Duration.ofMinutes(2);
+
+    private final QemuSettings settings;
+    private final Replica replica;
+    private final PairQmp qmp;
+
+    public MigrationTarget(QemuSettings settings, Replica replica, PairQmp qmp) {
+        this.settings = settings;
+        this.replica = replica;
+        this.qmp = qmp;
+    }
+
+    public PairAddress listen() {
+        var host = settings.nbdAddress();
+        if (replica.manifest().spec().adopted().isPresent()) {
+            new ResumeGuard(qmp).addToTarget();
+        }
+        qmp.setMigrationCapabilities(true, "return-path");
+        qmp.run(
+                "migrate-incoming",
+                QmpClient.arguments().put("uri", PairCommand.migrationUri(host, 0)));
+        var port = qmp.run("query-migrate").path("socket-address").path(0).path("port");
+        return PairAddress.forMigration(
+                host, Integer.parseInt(port.asText()), replica.manifest().nbdPort());
+    }
+
+    /**
+     * Resumes the guest after the cluster has committed the migration. This method can be retried
+     * after a failure.
+     * @param unblockOutput unblocks the guest's network output
+     */
+    public List<Timing> finish(Await.Step unblockOutput) throws IOException {
+        var laps = new LapTimer();
+        if (!hasArrived()) {
+            throw new HypervisorException(
+                    replica.runRight()
+                            + " cannot resume because the migration is incomplete; QEMU reports '"
+                            + qmp.migrationStatus()
+                            + "' and '"
+                            + qmp.status()
+                            + "'.",
+                    true);
+        }
+        openSharedDisks();
+        laps.lap("opened the shared disks");
+        new DiskFiles(settings).markInUse(replica.runRight());
+        replica.attachTapsToBridges();
+        unblockOutput.run();
+        if (replica.manifest().spec().adopted().isPresent()) {
+            new ResumeGuard(qmp).removeFromTarget();
+        }
+        qmp.run("cont");
+        laps.lap("unblocked network output and resumed the guest");
+        Takeover.announce(qmp, replica.manifest().spec().nics().size());
+        qmp.setMigrationCapabilities(false, "return-path");
+        return laps.timings();
+    }
+
+    /**
+     * Waits briefly, and returns whether the entire guest has arrived. The guest may be paused or
+     * already running.
+     */
+    public boolean hasArrived() {
+        return Await.until(ARRIVAL_TIMEOUT, () -> !qmp.status().equals("inmigrate"));
+    }
+
+    private void openSharedDisks() {
+        var spec = replica.manifest().spec();
+        var epoch = replica.runRight().epoch();
+        var nodes = qmp.nodes().keySet();
+        var placeholderDisks =
+                DiskFiles.openedAfterMigrationIndexes(spec).stream()
+                        .filter(diskIndex -> nodes.contains(PairCommand.placeholderNodeName(diskIndex, epoch)))
+                        .toList();
+        if (placeholderDisks.isEmpty()) {
+            return;
+        }
+        var storage = new StorageDaemon(settings, replica.storageQmp());
+        var unopenedDisks =
+                placeholderDisks.stream().filter(diskIndex -> !nodes.contains(QemuCommand.localCopyName(diskIndex, epoch))).toList();
+        storage.serveWhenUnlocked(
+                replica.runRight(), spec, new DiskFiles(settings), unopenedDisks, DISK_LOCK_TIMEOUT, () -> {});
+        storage.handOverToQemu(replica.runRight(), spec, unopenedDisks);
+        for (var diskIndex : placeholderDisks) {
+            var localNode = QemuCommand.localCopyName(diskIndex, epoch);
+            if (!nodes.contains(localNode)) {
+                qmp.run(
+                        "blockdev-add",
+                        QemuCommand.localCopyNode(
+                                settings, epoch, spec, diskIndex, replica.manifest().nbdPort()));
+            }
+            qmp.reopen(diskIndex, localNode);
+            qmp.deleteNodes(PairCommand.placeholderNodeNames(diskIndex, epoch));
+        }
+    }
+}

@@ -1,0 +1,148 @@
+package dev.belay.qemu.mirror;
+
+import dev.belay.qemu.disk.DiskChecksums;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+
+/**
+ * The file through which a primary requests and receives the checksums of its peer's disk copy. The
+ * peer exports the file over NBD, along with the disks.
+ *
+ * <pre>
+ *  block 0   request ID: a unique number, which is also the hash key
+ *  block 1   response header:
+ *              ID of the completed request, or 0
+ *              disk size and chunk size
+ *              bytes read so far, and total bytes to read
+ *              1 if the peer supports the fast hash (XXH64), which is used for even request IDs
+ *              a counter that changes while the peer is working
+ *              1 while the sync is queued on the peer
+ *  block 2…  checksums
+ * </pre>
+ */
+public final class ChecksumExchangeFile implements AutoCloseable {
+    static final int BLOCK_BYTES = 4096;
+
+    static final int HEADER_BLOCKS = 2;
+
+    static final int CHECKSUMS_OFFSET = HEADER_BLOCKS * BLOCK_BYTES;
+
+    private final FileChannel file;
+    private long queueHeartbeats;
+
+    private ChecksumExchangeFile(FileChannel file) {
+        this.file = file;
+    }
+
+    /** Creates a file with no pending request. */
+    public static ChecksumExchangeFile create(Path path, long diskSize) throws IOException {
+        var file =
+                FileChannel.open(
+                        path,
+                        StandardOpenOption.CREATE_NEW,
+                        StandardOpenOption.READ,
+                        StandardOpenOption.WRITE);
+        file.write(ByteBuffer.allocate(1), (long) totalBlocks(diskSize) * BLOCK_BYTES - 1);
+        var exchangeFile = new ChecksumExchangeFile(file);
+        exchangeFile.writeProgress(diskSize, 0, 0);
+        return exchangeFile;
+    }
+
+    private static int totalBlocks(long diskSize) {
+        return HEADER_BLOCKS + (DiskChecksums.totalHashBytes(diskSize) + BLOCK_BYTES - 1) / BLOCK_BYTES;
+    }
+
+    /** Returns the current request ID, or 0 if there is no request. */
+    public long readRequestId() throws IOException {
+        var id = ByteBuffer.allocate(Long.BYTES);
+        return file.read(id, 0) == Long.BYTES ? id.getLong(0) : 0;
+    }
+
+    static byte[] encodeRequest(long id) {
+        return ByteBuffer.allocate(BLOCK_BYTES).putLong(id).array();
+    }
+
+    public void writeProgress(long diskSize, long doneBytes, long totalBytes) throws IOException {
+        writeHeader(0, diskSize, doneBytes, totalBytes, false);
+    }
+
+    /** Asks the primary to wait. The primary stops waiting unless this is called repeatedly. */
+    public void writeQueued(long diskSize) throws IOException {
+        queueHeartbeats++;
+        writeHeader(0, diskSize, 0, 0, true);
+    }
+
+    public void writeResponse(long requestId, DiskChecksums checksums) throws IOException {
+        write(checksums.bytes(), CHECKSUMS_OFFSET);
+        // Write the header last, so that the checksums are complete when it becomes visible.
+        writeHeader(requestId, checksums.diskSize(), 0, 0, false);
+    }
+
+    private void writeHeader(long requestId, long diskSize, long doneBytes, long totalBytes, boolean isQueued)
+            throws IOException {
+        write(
+                ByteBuffer.allocate(8 * Long.BYTES)
+                        .putLong(requestId)
+                        .putLong(diskSize)
+                        .putLong(DiskChecksums.chunkSize(diskSize))
+                        .putLong(doneBytes)
+                        .putLong(totalBytes)
+                        .putLong(1)
+                        .putLong(DiskChecksums.activityCount() + queueHeartbeats)
+                        .putLong(isQueued ? 1 : 0)
+                        .flip(),
+                BLOCK_BYTES);
+    }
+
+    private void write(ByteBuffer bytes, long offset) throws IOException {
+        while (bytes.hasRemaining()) {
+            file.write(bytes, offset + bytes.position());
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        file.close();
+    }
+
+    record ResponseHeader(
+            long requestId,
+            long diskSize,
+            long chunkSize,
+            long doneBytes,
+            long totalBytes,
+            boolean hasFastHash,
+            long activityCounter,
+            boolean isQueued) {
+        static ResponseHeader parse(byte[] file) throws IOException {
+            if (file.length < CHECKSUMS_OFFSET) {
+                throw new IOException(
+                        "only " + file.length + " bytes of checksum data were received");
+            }
+            var header = ByteBuffer.wrap(file, BLOCK_BYTES, BLOCK_BYTES);
+            return new ResponseHeader(
+                    header.getLong(),
+                    header.getLong(),
+                    header.getLong(),
+                    header.getLong(),
+                    header.getLong(),
+                    header.getLong() == 1,
+                    header.getLong(),
+                    header.getLong() == 1);
+        }
+
+        /**
+         * Throws unless this is the response to the given request, for a disk of the given size.
+         */
+        void requireMatch(long expectedId, long size) throws IOException {
+            if (requestId != expectedId || diskSize != size || chunkSize != DiskChecksums.chunkSize(size)) {
+                throw new IOException(
+                        "expected checksums for a disk of %d bytes, but got %s"
+                                .formatted(size, this));
+            }
+        }
+    }
+}

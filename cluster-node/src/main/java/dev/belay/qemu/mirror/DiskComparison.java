@@ -1,0 +1,147 @@
+package dev.belay.qemu.mirror;
+
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.SyncProgressTracker;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.Epoch;
+import dev.belay.model.PairAddress;
+import dev.belay.qemu.disk.ChunkSet;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.runtime.Manifest;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds the blocks in which the peer's disk copies differ from the local copies. This is needed
+ * when there is no record of which writes the peer has missed. All methods block.
+ *
+ * <p>A bitmap starts tracking the guest's writes before the local disks are read, and the peer's
+ * copies do not change during the comparison. The differing blocks are then added to that bitmap,
+ * so it covers everything that must be copied.
+ */
+public final class DiskComparison {
+    private static final Logger log = LoggerFactory.getLogger(DiskComparison.class);
+
+    /** Each range needs a command, which occupies QEMU's main loop for a millisecond. */
+    private static final int MAX_RANGES = 1000;
+
+    /** Stays below QEMU's maximum request size. */
+    private static final long MAX_WRITE_BYTES = 1L << 30;
+
+    private final QemuSettings settings;
+    private final Manifest manifest;
+    private final PairQmp qmp;
+    private final Epoch peerEpoch;
+    private final List<Integer> diskIndexes;
+    private final String bitmap;
+
+    public DiskComparison(
+            QemuSettings settings,
+            Manifest manifest,
+            PairQmp qmp,
+            Epoch peerEpoch,
+            List<Integer> diskIndexes) {
+        this.settings = settings;
+        this.manifest = manifest;
+        this.qmp = qmp;
+        this.peerEpoch = peerEpoch;
+        this.diskIndexes = diskIndexes;
+        this.bitmap = PairCommand.diffBitmapName(peerEpoch);
+    }
+
+    /**
+     * Compares the disks, and returns false if a full sync is needed. Otherwise, each local copy's
+     * {@link PairCommand#diffBitmapName} bitmap marks the blocks to copy and keeps tracking writes.
+     */
+    boolean run(PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
+        try {
+            if (diskIndexes.isEmpty() || !diskIndexes.stream().allMatch(this::writesToLocalCopy)) {
+                return false;
+            }
+            var checksums = new PeerChecksumClient(settings, manifest, peerAddress);
+            try {
+                checksums.requestChecksums();
+            } catch (IOException e) {
+                log.debug("{} has no existing disk copy to compare with", manifest.runRight(), e);
+                return false;
+            }
+            diskIndexes.forEach(diskIndex -> qmp.addBitmap(localNodeName(diskIndex), bitmap));
+            // Copying the differences accounts for the other 50% of the progress.
+            checksums.findDifferences(progress, 50, checkAborted)
+                    .forEach((diskIndex, chunks) -> markDirty(diskIndex, localNodeName(diskIndex), chunks, checkAborted));
+            log.info("{} has compared its disks with those on {}", manifest.runRight(), peerAddress.host());
+            return true;
+        } catch (IOException | RuntimeException e) {
+            checkAborted.run();
+            log.warn(
+                    "{}: disk comparison failed; falling back to a full sync", manifest.runRight(), e);
+            return false;
+        }
+    }
+
+    /**
+     * Returns whether the guest writes directly to the local copy. Otherwise the file and its
+     * bitmap would miss writes.
+     */
+    private boolean writesToLocalCopy(int diskIndex) {
+        return manifest.spec().disks().get(diskIndex).kind() == DiskKind.MIRRORED
+                && qmp.nodes().getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(localNodeName(diskIndex));
+    }
+
+    private String localNodeName(int diskIndex) {
+        return QemuCommand.localCopyName(diskIndex, manifest.runRight().epoch());
+    }
+
+    /**
+     * Marks chunks in a node's {@link PairCommand#diffBitmapName} bitmap. QMP cannot set bits
+     * directly, so this method writes to a null disk and merges that disk's bitmap.
+     */
+    public void markDirty(int diskIndex, String node, ChunkSet chunks, Runnable checkAborted) {
+        var scratch = PairCommand.scratchNodeName(diskIndex, peerEpoch);
+        qmp.run(
+                "blockdev-add",
+                QmpClient.arguments()
+                        .put("driver", "null-co")
+                        .put("node-name", scratch)
+                        .put("size", qmp.size(node)));
+        try {
+            qmp.addBitmap(scratch, bitmap);
+            long expectedBytes = 0;
+            for (var range : chunks.ranges(MAX_RANGES)) {
+                for (long offset = 0; offset < range.length(); offset += MAX_WRITE_BYTES) {
+                    checkAborted.run();
+                    writeZeroes(
+                            scratch,
+                            range.from() + offset,
+                            Math.min(MAX_WRITE_BYTES, range.length() - offset));
+                }
+                expectedBytes += range.length();
+            }
+            // QEMU reports the result of these writes only in its log, so verify the bitmap.
+            long markedBytes = qmp.dirtyBytes(scratch).getOrDefault(bitmap, 0L);
+            if (markedBytes < expectedBytes) {
+                throw new HypervisorException(
+                        "QEMU marked only %d of %d bytes as dirty".formatted(markedBytes, expectedBytes), true);
+            }
+            qmp.mergeBitmaps(scratch, List.of(bitmap), node, bitmap);
+        } finally {
+            qmp.deleteNodes(List.of(scratch));
+        }
+    }
+
+    private void writeZeroes(String node, long from, long length) {
+        qmp.run(
+                "human-monitor-command",
+                QmpClient.arguments()
+                        .put(
+                                "command-line",
+                                "qemu-io %s \"write -q -z %d %d\"".formatted(node, from, length)));
+    }
+}

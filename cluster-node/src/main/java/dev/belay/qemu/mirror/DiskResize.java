@@ -1,0 +1,101 @@
+package dev.belay.qemu.mirror;
+
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.disk.QemuImg;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.replica.StorageDaemon;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+
+/**
+ * Grows the disks of a running guest. The disks must not currently be replicated to another server.
+ * The operation blocks, and can be retried after a failure.
+ *
+ * <p>An NBD export cannot be resized, so the guest switches to a temporary export of the same file
+ * while the regular export is recreated. The guest uses the same file throughout and is never
+ * paused (safety.md 30).
+ */
+public final class DiskResize {
+    private final QemuSettings settings;
+    private final Replica replica;
+    private final PairQmp qmp;
+    private final StorageDaemon daemon;
+    private final DiskFiles files;
+
+    public DiskResize(QemuSettings settings, Replica replica) {
+        this.settings = settings;
+        this.replica = replica;
+        this.qmp = new PairQmp(replica.runRight(), replica::qmp);
+        this.daemon = new StorageDaemon(settings, replica.storageQmp());
+        this.files = new DiskFiles(settings);
+    }
+
+    public void growTo(List<DiskSpec> desiredDisks) throws IOException {
+        var oldSpec = replica.manifest().spec();
+        var indexesToGrow =
+                IntStream.range(0, oldSpec.disks().size())
+                        .filter(diskIndex -> desiredDisks.get(diskIndex).sizeMiB() > oldSpec.disks().get(diskIndex).sizeMiB())
+                        .boxed()
+                        .toList();
+        var disks = new ArrayList<>(oldSpec.disks());
+        indexesToGrow.forEach(diskIndex -> disks.set(diskIndex, disks.get(diskIndex).withSizeMiB(desiredDisks.get(diskIndex).sizeMiB())));
+        var spec = oldSpec.withDisks(disks);
+        new DiskCopyFiles(settings).growDisks(spec);
+        indexesToGrow.forEach(diskIndex -> grow(spec, diskIndex));
+        replica.saveManifest(replica.manifest().withSpec(spec));
+    }
+
+    private void grow(VmSpec spec, int diskIndex) {
+        var runRight = replica.runRight();
+        var disk = spec.disks().get(diskIndex);
+        var localNode = QemuCommand.localCopyName(diskIndex, runRight.epoch());
+        var temporaryNode = "resize" + diskIndex + "." + runRight.epoch();
+        int port = replica.manifest().nbdPort();
+        if (isBackedBy(diskIndex, localNode) && qmp.size(localNode) < disk.sizeMiB() * QemuImg.MIB) {
+            removeTemporaryNode(temporaryNode);
+            daemon.addUnlockedExport(temporaryNode, disk, files.file(spec.name(), disk, runRight.epoch()));
+            qmp.run("blockdev-add", QemuCommand.nbdNode(temporaryNode, settings.nbdAddress(), port, temporaryNode));
+            qmp.reopen(diskIndex, temporaryNode);
+        }
+        if (isBackedBy(diskIndex, temporaryNode)) {
+            qmp.deleteNodes(List.of(localNode));
+            daemon.removeExport(
+                    QemuCommand.exportName(spec, diskIndex, runRight.epoch()),
+                    List.of("leg" + diskIndex, "lock" + diskIndex, "file" + diskIndex));
+            daemon.serveWhenUnlocked(runRight, spec, files, List.of(diskIndex), settings.timeout(), () -> {});
+            qmp.run("blockdev-add", QemuCommand.localCopyNode(settings, runRight.epoch(), spec, diskIndex, port));
+            qmp.reopen(diskIndex, localNode);
+        }
+        if (!isBackedBy(diskIndex, localNode) || qmp.size(localNode) < disk.sizeMiB() * QemuImg.MIB) {
+            throw new HypervisorException(
+                    "Disk '%s' is still being switched over.".formatted(disk.name()), false);
+        }
+        // The disk already has this size; the command only notifies the guest.
+        qmp.run(
+                "block_resize",
+                QmpClient.arguments()
+                        .put("node-name", QemuCommand.topNodeName(diskIndex))
+                        .put("size", qmp.size(localNode)));
+        removeTemporaryNode(temporaryNode);
+    }
+
+    private boolean isBackedBy(int diskIndex, String node) {
+        return qmp.nodes().getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(node);
+    }
+
+    private void removeTemporaryNode(String temporaryNode) {
+        qmp.deleteNodes(List.of(temporaryNode));
+        daemon.removeExport(temporaryNode, List.of(temporaryNode));
+    }
+}

@@ -1,0 +1,435 @@
+package dev.belay.qemu.mirror;
+
+import dev.belay.qemu.replication.FlushCounter;
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.SyncProgressTracker;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.Epoch;
+import dev.belay.model.PairAddress;
+import dev.belay.model.PairPurpose;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.disk.QemuImg;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.replication.PairQmp.Command;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.runtime.Manifest;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import dev.belay.replica.HypervisorException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.IntFunction;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs the QEMU block jobs that copy a running guest's disks from this server to a peer server. In
+ * this class, "node" always means a QEMU block node.
+ *
+ * <p>Each disk has a <em>mirror job</em>, which forwards new writes and, in a full sync, also
+ * copies the existing data. If the peer has a usable older copy, a <em>resync job</em> copies only
+ * the changed blocks instead. All methods block.
+ */
+public final class DiskSyncJobs {
+    private static final long POLL_MILLIS = 30;
+    private static final Duration JOB_END_TIMEOUT = Duration.ofSeconds(10);
+
+    /** Creates the definition of a block node that connects to one of the peer's disks. */
+    public interface TargetNodeFactory {
+        ObjectNode create(int diskIndex, String name);
+    }
+
+    private final QemuSettings settings;
+    private final Manifest manifest;
+    private final PairQmp qmp;
+    private final Epoch peerEpoch;
+    private final List<Integer> diskIndexes;
+    private final IntFunction<String> targetNodeName;
+    private final TargetNodeFactory targetNodeFactory;
+    private final DiskComparison comparison;
+
+    /**
+     * The name of the bitmap that marks the blocks to copy on each disk, or empty for a full sync.
+     */
+    private Optional<String> resyncBitmap = Optional.empty();
+
+    private boolean wasCompared;
+
+    /** The bitmaps of each local node as of {@link #start}. No bitmaps are added later. */
+    private final Map<String, List<String>> bitmapsByNode = new HashMap<>();
+
+    /** The allocation of each disk that is copied in full, by disk index. */
+    private final Map<Integer, DiskAllocation> allocationByDisk = new HashMap<>();
+
+    /**
+     * The disks whose changed blocks are being copied. A missing resync job for such a disk is an
+     * error.
+     */
+    private List<Integer> resyncingDisks = List.of();
+
+    /**
+     * Creates an instance without starting any job.
+     * @param targetNodeName maps a disk index to the name of the node that receives the copy.
+     * {@link #finish} does not delete that node.
+     */
+    public DiskSyncJobs(
+            QemuSettings settings,
+            Manifest manifest,
+            PairQmp qmp,
+            Epoch peerEpoch,
+            List<Integer> diskIndexes,
+            IntFunction<String> targetNodeName,
+            TargetNodeFactory targetNodeFactory) {
+        this.settings = settings;
+        this.manifest = manifest;
+        this.qmp = qmp;
+        this.peerEpoch = peerEpoch;
+        this.diskIndexes = diskIndexes;
+        this.targetNodeName = targetNodeName;
+        this.targetNodeFactory = targetNodeFactory;
+        this.comparison = new DiskComparison(settings, manifest, qmp, peerEpoch, diskIndexes);
+    }
+
+    /**
+     * Adds the required block nodes and starts the jobs.
+     * @param peerAddress the location of the peer's disks, and the epoch of their contents if known
+     */
+    public void start(PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
+        PeerReachability.check(peerAddress);
+        // A partial resync relies on copy-before-write. Before QEMU 10.1, the guest's write fails
+        // if the old block cannot be copied to the peer.
+        boolean canResyncPartially = qmp.isVersionAtLeast(10, 1) && CopyBeforeWriteProbe.isSupported(qmp);
+        var files =
+                ReplicaFiles.of(settings.runDir(), manifest.runRight().vm(), manifest.runRight().epoch());
+        resyncBitmap =
+                peerAddress.baseEpoch()
+                        .filter(base -> canResyncPartially && existsOnAllDisks(PairCommand.missedWritesBitmapName(base)))
+                        .filter(base ->
+                                diskIndexes.isEmpty() || new FlushCounter(files, base).peerHasAllFlushedWrites(peerAddress))
+                        .map(PairCommand::missedWritesBitmapName);
+        long toRead = localNodeNames().mapToLong(this::bytesToRead).sum();
+        if (BulkQueue.isLarge(toRead, BulkQueue.Urgency.RESYNC)) {
+            new PeerChecksumClient(settings, manifest, peerAddress).awaitAdmission(progress, checkAborted);
+            progress.awaitAdmission(checkAborted);
+            PeerReachability.check(peerAddress);
+        }
+        if (resyncBitmap.isEmpty() && canResyncPartially) {
+            wasCompared = comparison.run(peerAddress, progress, checkAborted);
+            resyncBitmap = wasCompared ? Optional.of(PairCommand.diffBitmapName(peerEpoch)) : Optional.empty();
+            // The comparison may have taken a long time.
+            PeerReachability.check(peerAddress);
+        }
+        localNodeNames().forEach(localNode -> bitmapsByNode.put(localNode, qmp.bitmaps(localNode)));
+        // Internal disks (UEFI flash and TPM state) are tiny and always copied in full, because a
+        // bitmap may have missed a write. QEMU does not retry a failed write to the UEFI flash, and
+        // the TPM's disk is written even while the guest is paused.
+        resyncingDisks =
+                diskIndexes.stream()
+                        .filter(diskIndex ->
+                                resyncBitmap.isPresent() && !manifest.spec().disks().get(diskIndex).isInternal())
+                        .toList();
+        for (var diskIndex : diskIndexes) {
+            checkAborted.run();
+            if (peerAddress.purpose() != PairPurpose.MIGRATION) {
+                qmp.run("blockdev-add", PairCommand.localNode(settings, manifest, diskIndex, peerEpoch));
+            }
+            qmp.run("blockdev-add", targetNodeFactory.create(diskIndex, targetNodeName.apply(diskIndex)));
+            var localSize = qmp.size(QemuCommand.topNodeName(diskIndex));
+            var peerSize = qmp.size(targetNodeName.apply(diskIndex));
+            if (localSize != peerSize) {
+                throw new HypervisorException(
+                        "disk '%s' is %d MiB on this server but %d MiB on the other. If it was resized manually, update sizeMiB with 'belay vm change'; otherwise its image differs between the servers"
+                                .formatted(
+                                        manifest.spec().disks().get(diskIndex).name(),
+                                        localSize / QemuImg.MIB,
+                                        peerSize / QemuImg.MIB),
+                        false);
+            }
+            var disk = manifest.spec().disks().get(diskIndex);
+            // Offsets in an ephemeral disk's file do not correspond to disk offsets.
+            if (!resyncingDisks.contains(diskIndex) && disk.kind() == DiskKind.MIRRORED) {
+                allocationByDisk.put(
+                        diskIndex,
+                        DiskAllocation.of(
+                                new DiskFiles(settings)
+                                        .file(
+                                                manifest.spec().name(),
+                                                disk,
+                                                manifest.runRight().epoch()),
+                                checkAborted));
+            }
+            startMirrorJob(diskIndex);
+            resyncBitmap.filter(_ -> resyncingDisks.contains(diskIndex)).ifPresent(bitmap -> startResyncJob(diskIndex, bitmap));
+        }
+    }
+
+    private long bytesToRead(String localNode) {
+        return resyncBitmap.map(bitmap -> qmp.dirtyBytes(localNode).getOrDefault(bitmap, 0L))
+                .orElseGet(() -> qmp.size(localNode));
+    }
+
+    private Stream<String> localNodeNames() {
+        return diskIndexes.stream().map(diskIndex -> QemuCommand.localCopyName(diskIndex, manifest.runRight().epoch()));
+    }
+
+    private boolean existsOnAllDisks(String bitmap) {
+        return localNodeNames().allMatch(localNode -> qmp.bitmaps(localNode).contains(bitmap));
+    }
+
+    /**
+     * Starts a mirror job. It uses write-blocking mode, because it would otherwise never catch up
+     * with a write-heavy guest. A failed job stays until {@code PrimaryDetacher} cancels it.
+     */
+    private void startMirrorJob(int diskIndex) {
+        qmp.run(
+                "blockdev-mirror",
+                QmpClient.arguments()
+                        .put("job-id", PairCommand.mirrorJobId(diskIndex, peerEpoch))
+                        .put("device", QemuCommand.topNodeName(diskIndex))
+                        .put("target", targetNodeName.apply(diskIndex))
+                        .put("sync", resyncingDisks.contains(diskIndex) ? "none" : "full")
+                        .put("copy-mode", "write-blocking")
+                        .put("on-source-error", "stop")
+                        .put("on-target-error", "stop")
+                        .put("auto-dismiss", false));
+    }
+
+    /**
+     * Starts copying the blocks marked in the bitmap. The job sits below the mirror job in the
+     * block graph, so that newer guest writes reach the peer after the old data. The bitmap is
+     * never cleared, so an aborted resync loses no information.
+     */
+    private void startResyncJob(int diskIndex, String bitmap) {
+        qmp.run("blockdev-add", targetNodeFactory.create(diskIndex, PairCommand.resyncNodeName(diskIndex, peerEpoch)));
+        qmp.run(
+                "blockdev-backup",
+                QmpClient.arguments()
+                        .put("job-id", PairCommand.resyncJobId(diskIndex, peerEpoch))
+                        .put("device", QemuCommand.localCopyName(diskIndex, manifest.runRight().epoch()))
+                        .put("target", PairCommand.resyncNodeName(diskIndex, peerEpoch))
+                        .put("sync", "bitmap")
+                        .put("bitmap", bitmap)
+                        .put("bitmap-mode", "never")
+                        .put("on-target-error", "report")
+                        // Otherwise a target failure would fail the guest's write.
+                        .put("on-cbw-error", "break-snapshot")
+                        .put("filter-node-name", PairCommand.copyBeforeWriteNodeName(diskIndex, peerEpoch))
+                        // Keep the job until the copy has been confirmed as complete.
+                        .put("auto-finalize", false)
+                        .put("auto-dismiss", false));
+    }
+
+    /**
+     * Waits until the existing data has been copied and every new write reaches both servers.
+     * @return a user-facing summary of the work done
+     */
+    public String awaitReady(SyncProgressTracker progress, Runnable checkAborted) {
+        progress.reportPercent(0);
+        progress.resetStallTimer();
+        var probe = new PeerProbe(() -> targetNodeFactory.create(diskIndexes.getFirst(), "probe"));
+        while (true) {
+            checkAborted.run();
+            var status = check();
+            if (status.ready) {
+                finishResyncJobs();
+                // Verify that no mirror job failed while the resync jobs were finishing.
+                check();
+                progress.reportPercent(100);
+                return summarize(status);
+            }
+            progress.reportPercent(wasCompared ? 50 + status.percent() / 2 : status.percent());
+            if (status.isScanningForHoles && probe.hasResponded()) {
+                progress.resetStallTimer();
+            }
+            progress.recordProgress(status.position, status.copiedBytes, status.totalBytes - status.copiedBytes);
+            Await.sleepMillis(POLL_MILLIS);
+        }
+    }
+
+    /**
+     * The combined progress of the jobs.
+     * @param position the sum of the jobs' byte offsets, including holes
+     * @param isScanningForHoles whether a job is still scanning its disk for holes. QEMU reports no
+     * progress during that scan.
+     */
+    public record SyncStatus(long position, long copiedBytes, long totalBytes, boolean ready, boolean isScanningForHoles) {
+        int percent() {
+            return SyncProgressTracker.percent(copiedBytes, totalBytes);
+        }
+    }
+
+    private String summarize(SyncStatus status) {
+        if (resyncBitmap.isEmpty()) {
+            return "copied the disks";
+        }
+        return (wasCompared
+                        ? "compared the disks and copied the %d KiB that differed"
+                        : "copied the %d KiB that had changed on disk")
+                .formatted(status.copiedBytes / 1024);
+    }
+
+    /** Returns the current progress, or throws if any job has failed. */
+    public SyncStatus check() {
+        var jobs = qmp.jobs();
+        var position = 0L;
+        var copiedBytes = 0L;
+        var totalBytes = 0L;
+        var readyCount = 0;
+        var isScanningForHoles = false;
+        for (var diskIndex : diskIndexes) {
+            var mirrorJob = requireActive(jobs.get(PairCommand.mirrorJobId(diskIndex, peerEpoch)), diskIndex);
+            boolean isResyncing = resyncingDisks.contains(diskIndex);
+            var job = isResyncing ? requireNoError(jobs.get(PairCommand.resyncJobId(diskIndex, peerEpoch)), diskIndex) : mirrorJob;
+            long offset = job.path("offset").asLong();
+            var allocation = allocationByDisk.get(diskIndex);
+            position += offset;
+            isScanningForHoles |=
+                    !isResyncing
+                            && job.path("len").asLong() == 0
+                            && job.path("status").asText().equals("running");
+            copiedBytes += allocation == null ? offset : allocation.bytesBefore(offset);
+            totalBytes += allocation == null ? job.path("len").asLong() : allocation.totalBytes();
+            var resyncDone = !isResyncing || job.path("status").asText().equals("pending");
+            readyCount += resyncDone && mirrorJob.path("status").asText().equals("ready") ? 1 : 0;
+        }
+        return new SyncStatus(position, copiedBytes, totalBytes, readyCount == diskIndexes.size(), isScanningForHoles);
+    }
+
+    private void finishResyncJobs() {
+        var resyncedDisks = resyncingDisks;
+        if (resyncedDisks.isEmpty()) {
+            return;
+        }
+        for (var diskIndex : resyncedDisks) {
+            if (!new CopyBeforeWriteProbe(qmp, PairCommand.copyBeforeWriteNodeName(diskIndex, peerEpoch)).isSnapshotIntact()) {
+                throw syncFailure(
+                        diskIndex, "the other server failed to store a block that had to be preserved");
+            }
+            qmp.run("job-finalize", resyncJobArguments(diskIndex));
+        }
+        var ended =
+                Await.until(
+                        JOB_END_TIMEOUT,
+                        () -> {
+                            var jobs = qmp.jobs();
+                            return resyncedDisks.stream().allMatch(diskIndex -> isResyncConcluded(jobs, diskIndex));
+                        });
+        if (!ended) {
+            throw syncFailure(resyncedDisks.getFirst(), "timed out waiting for the job to finish");
+        }
+        resyncingDisks = List.of();
+        for (var diskIndex : resyncedDisks) {
+            qmp.run("job-dismiss", resyncJobArguments(diskIndex));
+            qmp.deleteNodes(List.of(PairCommand.resyncNodeName(diskIndex, peerEpoch)));
+        }
+    }
+
+    private ObjectNode resyncJobArguments(int diskIndex) {
+        return QmpClient.arguments().put("id", PairCommand.resyncJobId(diskIndex, peerEpoch));
+    }
+
+    private boolean isResyncConcluded(Map<String, JsonNode> jobs, int diskIndex) {
+        return isConcluded(requireNoError(jobs.get(PairCommand.resyncJobId(diskIndex, peerEpoch)), diskIndex));
+    }
+
+    private static JsonNode requireActive(@Nullable JsonNode job, int diskIndex) {
+        var checkedJob = requireNoError(job, diskIndex);
+        if (isConcluded(checkedJob)) {
+            throw syncFailure(diskIndex, "no reason given");
+        }
+        return checkedJob;
+    }
+
+    /** Returns the job if it exists and has not failed. The job may have concluded normally. */
+    private static JsonNode requireNoError(@Nullable JsonNode job, int diskIndex) {
+        var error = error(job);
+        if (job == null || !error.isEmpty()) {
+            throw syncFailure(diskIndex, error);
+        }
+        return job;
+    }
+
+    /** Returns the job's error, or an empty string if there is none. */
+    private static String error(@Nullable JsonNode job) {
+        if (job == null) {
+            return "the block job no longer exists";
+        }
+        return switch (job.path("io-status").asText()) {
+            case "failed" -> "read error on this server or write error on the other";
+            case "nospace" -> "the other server is out of disk space";
+            default -> job.path("error").asText("");
+        };
+    }
+
+    private static HypervisorException syncFailure(int diskIndex, String reason) {
+        return new HypervisorException("the sync of disk " + diskIndex + " failed: " + reason, true);
+    }
+
+    private static boolean isConcluded(JsonNode job) {
+        return job.path("status").asText().equals("concluded");
+    }
+
+    /**
+     * Removes the local nodes' bitmaps. Call this before switching the guest to the quorum node,
+     * which writes to both servers. Its writes bypass these bitmaps and would leave them
+     * incomplete.
+     */
+    public void removeBitmaps() {
+        qmp.runAll(
+                bitmapsByNode.entrySet().stream()
+                        .flatMap(entry ->
+                                entry.getValue().stream()
+                                        .map(name -> PairQmp.bitmapRef(entry.getKey(), name)))
+                        .map(bitmap -> new Command("block-dirty-bitmap-remove", bitmap)));
+    }
+
+    /**
+     * Completes the mirror jobs. In QEMU, canceling a job in the {@code ready} state lets it copy
+     * the remaining data and then end normally.
+     */
+    public void finish() {
+        qmp.runAll(mirrorJobCommands("block-job-cancel", "device"));
+        var jobs = new AtomicReference<Map<String, JsonNode>>(Map.of());
+        var ended =
+                Await.until(
+                        JOB_END_TIMEOUT,
+                        () -> {
+                            jobs.set(qmp.jobs());
+                            return diskIndexes.stream().allMatch(diskIndex -> hasEnded(findMirrorJob(jobs.get(), diskIndex)));
+                        });
+        for (var diskIndex : diskIndexes) {
+            var error = error(findMirrorJob(jobs.get(), diskIndex));
+            if (!ended || !error.isEmpty()) {
+                throw new HypervisorException(
+                        "the sync of disk " + diskIndex + " did not finish cleanly: " + error, true);
+            }
+        }
+        qmp.runAll(mirrorJobCommands("job-dismiss", "id"));
+    }
+
+    private Stream<Command> mirrorJobCommands(String command, String key) {
+        return diskIndexes.stream()
+                .map(diskIndex ->
+                        new Command(
+                                command,
+                                QmpClient.arguments()
+                                        .put(key, PairCommand.mirrorJobId(diskIndex, peerEpoch))));
+    }
+
+    private @Nullable JsonNode findMirrorJob(Map<String, JsonNode> jobs, int diskIndex) {
+        return jobs.get(PairCommand.mirrorJobId(diskIndex, peerEpoch));
+    }
+
+    private static boolean hasEnded(@Nullable JsonNode job) {
+        return job == null || isConcluded(job) || !error(job).isEmpty();
+    }
+}

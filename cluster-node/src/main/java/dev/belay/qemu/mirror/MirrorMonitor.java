@@ -1,0 +1,105 @@
+package dev.belay.qemu.mirror;
+
+import dev.belay.cluster.liveness.ConnectErrors;
+import dev.belay.model.PairAddress;
+import dev.belay.os.TimeMark;
+import dev.belay.os.Await;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.LongPredicate;
+
+/**
+ * Detects the loss of a mirror, the copy of a guest's disks on another server. It repeatedly
+ * connects to the mirror's storage daemon and waits for the NBD greeting. Without this probe, an
+ * unresponsive daemon would block the guest for minutes, until TCP times out. The daemon runs
+ * independently of the Belay process on its server, so that process is not monitored.
+ *
+ * <p>A timeout could also mean that this server is isolated. Timeouts therefore count as a loss
+ * only if this server has reached the cluster's quorum after the first failure (safety.md 7).
+ */
+public final class MirrorMonitor {
+    /**
+     * Consecutive failures are counted instead of elapsed time, because this server itself may have
+     * been paused.
+     */
+    private static final int MAX_FAILURES = 4;
+
+    /**
+     * The limit is higher if the mirror holds the only valid disks, because reporting its loss then
+     * restarts the guest.
+     */
+    private static final int MAX_FAILURES_FOR_ONLY_COPY = 10 * MAX_FAILURES;
+
+    private final PairAddress mirrorAddress;
+    private final Duration timeout;
+    private final LongPredicate hasQuorumContactSince;
+    private final int probeTimeoutMillis;
+
+    private final int maxFailures;
+
+    /**
+     * Creates a monitor.
+     * @param timeout how long the daemon may be unresponsive
+     * @param hasQuorumContactSince tests whether this server has reached the quorum after the given
+     * {@code System.nanoTime} value
+     * @param isOnlyCopy whether the mirror holds the guest's only valid disks
+     */
+    public MirrorMonitor(PairAddress mirrorAddress, Duration timeout, LongPredicate hasQuorumContactSince, boolean isOnlyCopy) {
+        this.mirrorAddress = mirrorAddress;
+        this.timeout = timeout;
+        this.hasQuorumContactSince = hasQuorumContactSince;
+        this.maxFailures = isOnlyCopy ? MAX_FAILURES_FOR_ONLY_COPY : MAX_FAILURES;
+        this.probeTimeoutMillis = (int) Math.max(1, timeout.dividedBy(MAX_FAILURES).toMillis());
+    }
+
+    /** Blocks until the loss has been reported or monitoring is stopped. */
+    public void run(BooleanSupplier shouldStop, Consumer<String> onLost) {
+        var failures = 0;
+        var firstFailureNanos = 0L;
+        while (!shouldStop.getAsBoolean()) {
+            var nextProbeNanos = TimeMark.after(Duration.ofMillis(probeTimeoutMillis));
+            var reason = Optional.<String>empty();
+            try {
+                awaitGreeting();
+                failures = 0;
+            } catch (IOException e) {
+                failures++;
+                if (failures == 1) {
+                    firstFailureNanos = System.nanoTime();
+                }
+                if (ConnectErrors.isRefused(e)) {
+                    reason = Optional.of("its storage daemon is refusing connections");
+                } else if (failures >= maxFailures && hasQuorumContactSince.test(firstFailureNanos)) {
+                    reason =
+                            Optional.of(
+                                    "its storage daemon has not responded for %d ms (%s)"
+                                            .formatted(
+                                                    failures * (long) probeTimeoutMillis,
+                                                    e.getMessage()));
+                }
+            }
+            if (reason.isPresent()) {
+                onLost.accept(reason.get());
+                return;
+            }
+            if (!Await.sleepMillis(nextProbeNanos.remaining().toMillis())) {
+                return;
+            }
+        }
+    }
+
+    private void awaitGreeting() throws IOException {
+        try (var socket = new Socket()) {
+            socket.connect(new InetSocketAddress(mirrorAddress.host(), mirrorAddress.nbdPort()), probeTimeoutMillis);
+            socket.setSoTimeout(probeTimeoutMillis);
+            if (socket.getInputStream().read() < 0) {
+                throw new IOException("connection closed");
+            }
+        }
+    }
+}

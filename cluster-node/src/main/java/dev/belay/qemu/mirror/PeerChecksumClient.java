@@ -1,0 +1,158 @@
+package dev.belay.qemu.mirror;
+
+import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.SyncProgressTracker;
+import dev.belay.model.PairAddress;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.ChunkSet;
+import dev.belay.qemu.disk.DiskFiles;
+import dev.belay.qemu.disk.DiskChecksums;
+import dev.belay.qemu.disk.NbdClient;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.runtime.Manifest;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.UUID;
+
+/**
+ * Compares a VM's local disks with their copies on the peer server. It obtains the peer's checksums
+ * from that server's {@code ChecksumProvider}. All methods block.
+ */
+public final class PeerChecksumClient {
+    private static final long POLL_MILLIS = 50;
+    private static final long QUEUE_POLL_MILLIS = 250;
+
+    private final QemuSettings settings;
+    private final Manifest manifest;
+    private final PairAddress peerAddress;
+    private final List<Integer> diskIndexes;
+    /** A random ID, whose lowest bit is set if the peer does not support the fast hash. */
+    private long requestId = UUID.randomUUID().getMostSignificantBits() & ~1L;
+
+    public PeerChecksumClient(QemuSettings settings, Manifest manifest, PairAddress peerAddress) {
+        this.settings = settings;
+        this.manifest = manifest;
+        this.peerAddress = peerAddress;
+        this.diskIndexes = manifest.spec().mirroredDiskIndexes();
+    }
+
+    /**
+     * Waits while the sync is queued behind other syncs on the peer. Gives up waiting if the peer
+     * stops updating its queue status.
+     */
+    void awaitAdmission(SyncProgressTracker progress, Runnable checkAborted) {
+        if (diskIndexes.isEmpty()) {
+            return;
+        }
+        try (var peer = open(diskIndexes.getFirst())) {
+            progress.resetStallTimer();
+            for (var header = readHeader(peer);
+                    header.isQueued() && progress.isAdvancing(header.activityCounter());
+                    header = readHeader(peer)) {
+                checkAborted.run();
+                progress.reportQueuedBehind("earlier syncs to the other server");
+                Await.sleepMillis(QUEUE_POLL_MILLIS);
+            }
+        } catch (IOException _) {
+            // Older Belay versions have no queue. If the peer is down, the sync itself will fail
+            // and report the error.
+        }
+    }
+
+    /**
+     * Asks the peer to start computing checksums. Throws if the peer offers none, or if its disks
+     * differ in size from the local disks.
+     */
+    public void requestChecksums() throws IOException {
+        for (var diskIndex : diskIndexes) {
+            var offer = readHeader(diskIndex);
+            if (offer.diskSize() != Files.size(file(diskIndex))) {
+                throw new IOException("the copies of disk %d differ in size".formatted(diskIndex));
+            }
+            requestId |= offer.hasFastHash() ? 0 : 1;
+        }
+        for (var diskIndex : diskIndexes) {
+            sendRequest(diskIndex, requestId);
+        }
+    }
+
+    /** Asks the peer to stop computing checksums. Belay 0.2.0 does not support this request. */
+    public void cancelRequest() throws IOException {
+        sendRequest(diskIndexes.getFirst(), 0);
+    }
+
+    /**
+     * Returns the chunks whose checksums differ, by disk index.
+     * @param endPercent the progress percentage to report on completion
+     */
+    public Map<Integer, ChunkSet> findDifferences(SyncProgressTracker progress, int endPercent, Runnable checkAborted)
+            throws IOException {
+        var chunksByDisk = new TreeMap<Integer, ChunkSet>();
+        for (var diskIndex : diskIndexes) {
+            progress.resetStallTimer();
+            DiskChecksums.ProgressListener progressListener =
+                    (done, total) -> {
+                        checkAborted.run();
+                        double disksDone = chunksByDisk.size() + (double) done / Math.max(1, total);
+                        progress.reportPercent((int) (endPercent * disksDone / diskIndexes.size()));
+                        progress.recordProgress(DiskChecksums.activityCount(), done, total - done);
+                    };
+            try (var localChecksums = DiskChecksums.of(file(diskIndex), requestId, progressListener);
+                    var peer = open(diskIndex)) {
+                awaitResponse(peer, progress, checkAborted);
+                chunksByDisk.put(
+                        diskIndex,
+                        localChecksums.differingChunks((offset, length) -> {
+                            checkAborted.run();
+                            return peer.read((long) ChecksumExchangeFile.CHECKSUMS_OFFSET + offset, length);
+                        }));
+                // Check this last, because the peer may have withdrawn its response in the
+                // meantime.
+                readHeader(peer).requireMatch(requestId, localChecksums.diskSize());
+            }
+        }
+        return chunksByDisk;
+    }
+
+    private void awaitResponse(NbdClient peer, SyncProgressTracker progress, Runnable checkAborted)
+            throws IOException {
+        progress.resetStallTimer();
+        for (var header = readHeader(peer); header.requestId() != requestId; header = readHeader(peer)) {
+            checkAborted.run();
+            progress.recordProgress(header.activityCounter() + header.doneBytes(), header.doneBytes(), header.totalBytes() - header.doneBytes());
+            Await.sleepMillis(POLL_MILLIS);
+        }
+    }
+
+    private Path file(int diskIndex) {
+        return new DiskFiles(settings)
+                .file(
+                        manifest.runRight().vm(),
+                        manifest.spec().disks().get(diskIndex),
+                        manifest.runRight().epoch());
+    }
+
+    private void sendRequest(int diskIndex, long id) throws IOException {
+        try (var peer = open(diskIndex)) {
+            peer.write(0, ChecksumExchangeFile.encodeRequest(id));
+        }
+    }
+
+    private ChecksumExchangeFile.ResponseHeader readHeader(int diskIndex) throws IOException {
+        try (var peer = open(diskIndex)) {
+            return readHeader(peer);
+        }
+    }
+
+    private static ChecksumExchangeFile.ResponseHeader readHeader(NbdClient peer) throws IOException {
+        return ChecksumExchangeFile.ResponseHeader.parse(peer.read(0, ChecksumExchangeFile.CHECKSUMS_OFFSET));
+    }
+
+    private NbdClient open(int diskIndex) throws IOException {
+        return NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), PairCommand.checksumExportName(diskIndex));
+    }
+}

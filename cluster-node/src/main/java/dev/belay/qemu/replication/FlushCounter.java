@@ -1,0 +1,111 @@
+package dev.belay.qemu.replication;
+
+import dev.belay.model.Epoch;
+import dev.belay.model.PairAddress;
+import dev.belay.os.DurableFile;
+import dev.belay.qemu.disk.DiskCopyPaths;
+import dev.belay.qemu.disk.NbdClient;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects whether the peer's copy of a VM's disks was rolled back, for example to a storage
+ * snapshot (safety.md 28). The peer is a mirror or a lockstep secondary.
+ *
+ * <p>The primary tracks each write until the peer has flushed it, so that only the tracked writes
+ * must be resent after the peer loses power. That is not enough after a rollback. Each flush
+ * therefore increments a counter, first on the peer and then on the primary, before the primary
+ * stops tracking the flushed writes. A power cut preserves the peer's count, whereas a rollback
+ * lowers it. All methods block.
+ * @param files the primary's files
+ * @param peerEpoch identifies the peer replica whose flushes are counted
+ */
+public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
+    private static final Logger log = LoggerFactory.getLogger(FlushCounter.class);
+
+    /** The name of the block node and of its export. */
+    static final String EXPORT_NAME = "flushes";
+
+    /** The record holds the epoch and the count. It fills one sector, so that a write is atomic. */
+    private static final int RECORD_BYTES = 512;
+
+    /**
+     * The first cluster version in which every primary tracks unflushed writes. The counter file is
+     * not created in earlier versions, so its presence proves that such writes are tracked.
+     */
+    private static final int MIN_CLUSTER_VERSION = 3;
+
+    /**
+     * Exports the counter over NBD. A mirror or secondary calls this before its address is sent to
+     * a primary. An existing counter file is left unchanged.
+     */
+    public static void export(
+            QemuSettings settings, Replica replica, PairQmp qmp, int clusterVersion)
+            throws IOException {
+        if (clusterVersion >= MIN_CLUSTER_VERSION && replica.manifest().spec().isMirrored()) {
+            var file = new DiskCopyPaths(settings).flushCounter(replica.runRight().vm());
+            if (file.toFile().length() != RECORD_BYTES) {
+                DurableFile.write(file, new byte[RECORD_BYTES]);
+            }
+            qmp.exportFile(EXPORT_NAME, file);
+        }
+    }
+
+    /**
+     * Increments the count on both servers. Call this after a successful flush of the peer's disk.
+     */
+    public void increment(PairAddress peerAddress) throws IOException {
+        long nextCount = count() + 1;
+        try (var export = NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), EXPORT_NAME)) {
+            export.write(0, ByteBuffer.allocate(RECORD_BYTES).putLong(peerEpoch.value()).putLong(nextCount).array());
+            export.flush();
+        } catch (NbdClient.UnknownExport e) {
+            if (nextCount > 1) {
+                // If the count stopped advancing, a copy rolled back to this point would appear
+                // current.
+                throw e;
+            }
+            // The peer runs a version without the counter, so its disks are compared after a power
+            // cut.
+            return;
+        }
+        DurableFile.write(file(), Long.toString(nextCount));
+    }
+
+    public boolean peerHasAllFlushedWrites(PairAddress peerAddress) {
+        try {
+            long expectedCount = count();
+            if (expectedCount == 0) {
+                return true;
+            }
+            try (var export = NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), EXPORT_NAME)) {
+                var peerRecord = ByteBuffer.wrap(export.read(0, RECORD_BYTES));
+                if (peerRecord.getLong() == peerEpoch.value() && peerRecord.getLong() >= expectedCount) {
+                    return true;
+                }
+            }
+            log.warn(
+                    "The disks of {} on {} were rolled back, so they will be compared in full",
+                    files.vm(),
+                    peerAddress.host());
+        } catch (IOException e) {
+            log.warn("Could not check the age of the disks of {} on {}", files.vm(), peerAddress.host(), e);
+        }
+        return false;
+    }
+
+    private long count() throws IOException {
+        return Files.notExists(file()) ? 0 : Long.parseLong(Files.readString(file()));
+    }
+
+    private Path file() {
+        return files.flushCount(peerEpoch);
+    }
+}

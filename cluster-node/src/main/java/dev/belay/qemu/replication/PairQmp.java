@@ -1,0 +1,415 @@
+package dev.belay.qemu.replication;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.model.RunRight;
+import dev.belay.os.Await;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.qmp.QmpException;
+import dev.belay.qemu.replica.QemuCommand;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs the QMP (QEMU Machine Protocol) commands that inspect and dismantle the replication between
+ * a local QEMU and its peer on another server. All commands block and have a timeout.
+ */
+public final class PairQmp {
+    public static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(10);
+
+    /**
+     * QEMU stops reading its socket, even for out-of-band commands, when eight commands are
+     * pending.
+     */
+    private static final int MAX_PENDING_COMMANDS = 6;
+
+    /**
+     * An attempt fails if a connection closes concurrently. That can happen once per connection, so
+     * this limit exceeds the number of connections to the peer.
+     */
+    private static final int MAX_YANK_ATTEMPTS = 20;
+
+    private final RunRight runRight;
+    private final Supplier<@Nullable QmpClient> client;
+    private final Duration timeout;
+
+    /**
+     * Creates an instance with the default timeout.
+     * @param client supplies the replica's current connection
+     */
+    public PairQmp(RunRight runRight, Supplier<@Nullable QmpClient> client) {
+        this(runRight, client, DEFAULT_TIMEOUT);
+    }
+
+    private PairQmp(RunRight runRight, Supplier<@Nullable QmpClient> client, Duration timeout) {
+        this.runRight = runRight;
+        this.client = client;
+        this.timeout = timeout;
+    }
+
+    /** Returns a copy with a different default timeout. */
+    public PairQmp withTimeout(Duration newTimeout) {
+        return new PairQmp(runRight, client, newTimeout);
+    }
+
+    public QmpClient client() {
+        var connection = client.get();
+        if (connection == null) {
+            throw QmpException.of(
+                    QmpException.Kind.NOT_SENT,
+                    "connect",
+                    "QEMU for " + runRight + " is not responding");
+        }
+        return connection;
+    }
+
+    private JsonNode run(String command, ObjectNode arguments, Duration commandTimeout) {
+        return Await.result(client().execute(command, arguments, commandTimeout));
+    }
+
+    public JsonNode run(String command, ObjectNode arguments) {
+        return run(command, arguments, timeout);
+    }
+
+    public JsonNode run(String command) {
+        return run(command, QmpClient.arguments());
+    }
+
+    JsonNode runOutOfBand(String command, ObjectNode arguments) {
+        return Await.result(client().executeOutOfBand(command, arguments, DEFAULT_TIMEOUT));
+    }
+
+    /**
+     * Runs a command and returns false if QEMU rejects it, which usually means that its target does
+     * not exist.
+     */
+    public boolean tryRun(String command, ObjectNode arguments, Duration commandTimeout) {
+        try {
+            run(command, arguments, commandTimeout);
+            return true;
+        } catch (QmpException e) {
+            if (e.kind() != QmpException.Kind.REFUSED) {
+                throw e;
+            }
+            return false;
+        }
+    }
+
+    /**
+     * Closes the matching connections immediately, even if QEMU's main loop is blocked on them.
+     * QEMU rejects the whole command if a listed connection no longer exists, so this method then
+     * queries again and retries.
+     */
+    public void yank(Predicate<JsonNode> filter) {
+        for (int attempt = 1; ; attempt++) {
+            var arguments = QmpClient.arguments();
+            var instances = arguments.putArray("instances");
+            for (var instance : runOutOfBand("query-yank", QmpClient.arguments())) {
+                if (filter.test(instance)) {
+                    instances.add(instance);
+                }
+            }
+            if (instances.isEmpty()) {
+                return;
+            }
+            try {
+                runOutOfBand("yank", arguments);
+                return;
+            } catch (QmpException e) {
+                if (!e.errorClass().equals("DeviceNotFound") || attempt == MAX_YANK_ATTEMPTS) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    /**
+     * Closes the migration connection and the given character devices. They usually all exist, so
+     * QEMU is queried only if it rejects the command.
+     */
+    public void yankMigration(List<String> chardevs) {
+        var arguments = QmpClient.arguments();
+        var instances = arguments.putArray("instances");
+        instances.addObject().put("type", "migration");
+        chardevs.forEach(id -> instances.addObject().put("type", "chardev").put("id", id));
+        try {
+            runOutOfBand("yank", arguments);
+        } catch (QmpException e) {
+            if (e.kind() != QmpException.Kind.REFUSED) {
+                throw e;
+            }
+            yank(instances.valueStream().toList()::contains);
+        }
+    }
+
+    /** Returns each block node's children, as a map from child role to node name. */
+    public Map<String, Map<String, String>> nodes() {
+        var childrenByNode = new HashMap<String, Map<String, String>>();
+        for (var node : run("query-named-block-nodes", QmpClient.arguments().put("flat", true))) {
+            if (!node.has("children")) {
+                return nodesFromGraph();
+            }
+            var children = new TreeMap<String, String>();
+            for (var child : node.path("children")) {
+                children.put(child.path("child").asText(), child.path("node-name").asText());
+            }
+            childrenByNode.put(node.path("node-name").asText(), children);
+        }
+        return childrenByNode;
+    }
+
+    /**
+     * Reads the children from the debug block graph. Before QEMU 10.1, no other command reports
+     * them, and VMs managed by libvirt may use such a version.
+     */
+    private Map<String, Map<String, String>> nodesFromGraph() {
+        var graph = run("x-debug-query-block-graph");
+        var names = new HashMap<JsonNode, String>();
+        var childrenByNode = new HashMap<String, Map<String, String>>();
+        for (var node : graph.path("nodes")) {
+            if (node.path("type").asText().equals("block-driver")) {
+                names.put(node.path("id"), node.path("name").asText());
+                childrenByNode.put(node.path("name").asText(), new TreeMap<>());
+            }
+        }
+        for (var edge : graph.path("edges")) {
+            var children = childrenByNode.get(names.get(edge.path("parent")));
+            var child = names.get(edge.path("child"));
+            if (children != null && child != null) {
+                children.put(edge.path("name").asText(), child);
+            }
+        }
+        return childrenByNode;
+    }
+
+    public boolean isVersionAtLeast(int major, int minor) {
+        var version = run("query-version").path("qemu");
+        int actualMajor = version.path("major").asInt();
+        return actualMajor > major || (actualMajor == major && version.path("minor").asInt() >= minor);
+    }
+
+    /**
+     * Returns whether the disk's overlays have been merged into the disk. A secondary starts this
+     * merge when it takes over from the primary. QEMU lists no job for the merge, so only the block
+     * graph shows its state.
+     */
+    public static boolean areOverlaysMerged(Map<String, Map<String, String>> nodes, int diskIndex) {
+        var children = nodes.get("childs" + diskIndex);
+        return children == null || List.copyOf(children.values()).equals(List.of(PairCommand.parentNodeName(diskIndex)));
+    }
+
+    /**
+     * Returns true if the overlay merge has not started or has failed. While the merge runs, QEMU
+     * inserts an internal node above the overlays.
+     */
+    static boolean isOverlayMergeStopped(Map<String, Map<String, String>> nodes, int diskIndex) {
+        var children = nodes.get("childs" + diskIndex);
+        return children != null && ("active" + diskIndex).equals(children.get("file"));
+    }
+
+    public long size(String node) {
+        return findNode(node)
+                .map(info -> info.path("image").path("virtual-size").asLong())
+                .orElseThrow(() ->
+                        QmpException.of(
+                                QmpException.Kind.NOT_SENT,
+                                "query-named-block-nodes",
+                                "no such block node: " + node));
+    }
+
+    private Optional<JsonNode> findNode(String name) {
+        for (var info : run("query-named-block-nodes", QmpClient.arguments().put("flat", true))) {
+            if (info.path("node-name").asText().equals(name)) {
+                return Optional.of(info);
+            }
+        }
+        return Optional.empty();
+    }
+
+    /** Lets the primary read and write a small file over NBD. */
+    public void exportFile(String name, Path file) {
+        run(
+                "blockdev-add",
+                QmpClient.arguments()
+                        .put("driver", "file")
+                        .put("node-name", name)
+                        .put("filename", file.toString())
+                        .put("locking", "off"));
+        run(
+                "block-export-add",
+                QmpClient.arguments()
+                        .put("type", "nbd")
+                        .put("id", name)
+                        .put("node-name", name)
+                        .put("name", name)
+                        .put("writable", true));
+    }
+
+    /** Returns the names of a node's dirty bitmaps. */
+    public List<String> bitmaps(String node) {
+        return List.copyOf(dirtyBytes(node).keySet());
+    }
+
+    /** Returns the number of dirty bytes in each of a node's bitmaps. */
+    public Map<String, Long> dirtyBytes(String node) {
+        var bytesByBitmap = new LinkedHashMap<String, Long>();
+        findNode(node)
+                .ifPresent(info ->
+                        info.path("dirty-bitmaps")
+                                .forEach(bitmap ->
+                                        bytesByBitmap.put(
+                                                bitmap.path("name").asText(),
+                                                bitmap.path("count").asLong())));
+        return bytesByBitmap;
+    }
+
+    public void addBitmap(String node, String name) {
+        if (!bitmaps(node).contains(name)) {
+            run("block-dirty-bitmap-add", bitmapRef(node, name));
+        }
+    }
+
+    public static ObjectNode bitmapRef(String node, String name) {
+        return QmpClient.arguments().put("node", node).put("name", name);
+    }
+
+    /** Atomically merges bitmaps of one node into a bitmap of another node. */
+    public void mergeBitmaps(String sourceNode, List<String> sourceBitmaps, String targetNode, String targetBitmap) {
+        var arguments = QmpClient.arguments().put("node", targetNode).put("target", targetBitmap);
+        var sources = arguments.putArray("bitmaps");
+        sourceBitmaps.forEach(name -> sources.add(bitmapRef(sourceNode, name)));
+        run("block-dirty-bitmap-merge", arguments);
+    }
+
+    public void deleteNodes(List<String> names) {
+        var existingNodes = nodes();
+        runForEach("blockdev-del", "node-name", names.stream().filter(existingNodes::containsKey));
+    }
+
+    public void reopen(int diskIndex, String childNode) {
+        runAll(Stream.of(reopenCommand(diskIndex, childNode)));
+    }
+
+    /** Returns the command that switches the guest's disk to the given child node. */
+    public static Command reopenCommand(int diskIndex, String childNode) {
+        var arguments = QmpClient.arguments();
+        arguments
+                .putArray("options")
+                .addObject()
+                .put("driver", "raw")
+                .put("node-name", QemuCommand.topNodeName(diskIndex))
+                .put("discard", "unmap")
+                .put("file", childNode);
+        return new Command("blockdev-reopen", arguments);
+    }
+
+    /** Maps each character device in the reply to its filename, which describes its endpoint. */
+    public static Map<String, String> chardevs(JsonNode reply) {
+        var filenames = new HashMap<String, String>();
+        reply.forEach(info -> filenames.put(info.path("label").asText(), info.path("filename").asText()));
+        return filenames;
+    }
+
+    public Map<String, String> chardevs() {
+        return chardevs(run("query-chardev"));
+    }
+
+    public void removeChardevs(List<String> ids) {
+        var existingChardevs = chardevs();
+        runForEach("chardev-remove", "id", ids.stream().filter(existingChardevs::containsKey));
+    }
+
+    public boolean hasObject(String id) {
+        return objects().contains(id);
+    }
+
+    private List<String> objects() {
+        return StreamSupport.stream(
+                        run("qom-list", QmpClient.arguments().put("path", "/objects"))
+                                .spliterator(),
+                        false)
+                .map(object -> object.path("name").asText())
+                .toList();
+    }
+
+    /**
+     * Removes the objects that exist. They usually all exist, so QEMU is queried only if it rejects
+     * a deletion.
+     */
+    public void removeObjects(List<String> ids) {
+        try {
+            runForEach("object-del", "id", ids.stream());
+        } catch (QmpException e) {
+            if (e.kind() != QmpException.Kind.REFUSED) {
+                throw e;
+            }
+            var existingNames = objects();
+            runForEach("object-del", "id", ids.stream().filter(existingNames::contains));
+        }
+    }
+
+    private void runForEach(String command, String key, Stream<String> names) {
+        runAll(names.map(name -> new Command(command, QmpClient.arguments().put(key, name))));
+    }
+
+    public record Command(String name, ObjectNode arguments) {
+        public Command(String name) {
+            this(name, QmpClient.arguments());
+        }
+    }
+
+    /**
+     * Runs the commands in order, pipelined. A failed command does not prevent later commands from
+     * running.
+     */
+    public List<JsonNode> runAll(Stream<Command> commands) {
+        var connection = client();
+        var replies = new ArrayList<CompletionStage<JsonNode>>();
+        commands.forEach(command -> {
+            if (replies.size() >= MAX_PENDING_COMMANDS) {
+                var oldestPending = replies.get(replies.size() - MAX_PENDING_COMMANDS);
+                oldestPending.handle((_, _) -> true).toCompletableFuture().join();
+            }
+            replies.add(connection.execute(command.name, command.arguments, timeout));
+        });
+        return replies.stream().map(Await::result).toList();
+    }
+
+    public Map<String, JsonNode> jobs() {
+        var jobsById = new HashMap<String, JsonNode>();
+        run("query-block-jobs").forEach(job -> jobsById.put(job.path("device").asText(), job));
+        return jobsById;
+    }
+
+    /** Returns the migration status, or {@code none} if there has been no migration. */
+    public String migrationStatus() {
+        var status = run("query-migrate").path("status").asText();
+        return status.isEmpty() ? "none" : status;
+    }
+
+    public String status() {
+        return run("query-status").path("status").asText();
+    }
+
+    public void setMigrationCapabilities(boolean enabled, String... names) {
+        var arguments = QmpClient.arguments();
+        var list = arguments.putArray("capabilities");
+        for (var name : names) {
+            list.addObject().put("capability", name).put("state", enabled);
+        }
+        run("migrate-set-capabilities", arguments);
+    }
+}

@@ -1,0 +1,108 @@
+package dev.belay.qemu.replication;
+
+import dev.belay.model.WireName;
+import dev.belay.model.PairAddress;
+import dev.belay.model.RunRight;
+import dev.belay.os.DurableFile;
+import dev.belay.qemu.host.StoredJson;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.Optional;
+
+/**
+ * A replica's role in a pair, which consists of two replicas (processes of one VM) on different
+ * servers. The state is stored in a file, so that it survives a node restart. A standalone replica
+ * has no such file.
+ * @param address the address on which the secondary listens
+ * @param lockstepCommitted whether the cluster has committed that the pair is in lockstep
+ * (safety.md 14)
+ * @param keepAliveDeadline the end of the grace period that lets this replica keep running during a
+ * node restart, in CLOCK_BOOTTIME nanoseconds. The peer may have a grace period too.
+ */
+public record PairState(
+        Stage stage, @WireName("partner") RunRight peer, @WireName("at") PairAddress address, @WireName("stored") boolean lockstepCommitted, @WireName("keptUntil") long keepAliveDeadline) {
+
+    /** Creates the state of a pair that has not reached lockstep. */
+    public PairState(Stage stage, RunRight peer, PairAddress address) {
+        this(stage, peer, address, false, 0);
+    }
+
+    public enum Stage {
+        /** The primary is syncing to a secondary or mirror, while its guest keeps running. */
+        RAISING(false),
+        /**
+         * The secondary is waiting for its primary or is being synced, and cannot take over yet.
+         */
+        PREPARED(true),
+        /** The primary runs the guest in lockstep with its secondary. */
+        LEADING(false),
+        /** The secondary is in lockstep and can take over. */
+        FOLLOWING(true),
+        /** The primary runs the guest, and every write also reaches the mirror. */
+        MIRRORED(false),
+        /**
+         * The primary's local disks are outdated, and its guest runs on the mirror's disks. The
+         * replica never switches back.
+         */
+        BORROWING(false),
+        /**
+         * The guest's state has been fully migrated to the peer, and the guest is paused on both
+         * servers.
+         */
+        MOVED(false),
+        /**
+         * The replica is a mirror, either syncing or complete. It holds disks but runs no guest.
+         */
+        MIRRORING(true);
+
+        private final boolean secondary;
+
+        Stage(boolean secondary) {
+            this.secondary = secondary;
+        }
+    }
+
+    public boolean isSecondary() {
+        return stage.secondary;
+    }
+
+    public boolean isLockstep() {
+        return stage == Stage.LEADING || stage == Stage.FOLLOWING;
+    }
+
+    /** Returns whether the sync has completed, so that losing the peer must be handled. */
+    public boolean isJoined() {
+        return isLockstep()
+                || stage == Stage.MIRRORED
+                || stage == Stage.BORROWING
+                || stage == Stage.MOVED;
+    }
+
+    public PairState withStage(Stage newStage) {
+        return new PairState(newStage, peer, address, lockstepCommitted, keepAliveDeadline);
+    }
+
+    public PairState withLockstepCommitted() {
+        return new PairState(stage, peer, address, true, keepAliveDeadline);
+    }
+
+    public PairState withKeepAliveDeadline(long deadline) {
+        return new PairState(stage, peer, address, lockstepCommitted, deadline);
+    }
+
+    /** Writes the state durably. */
+    public void write(ReplicaFiles files) throws IOException {
+        DurableFile.write(files.pairState(), StoredJson.MAPPER.writeValueAsString(this));
+    }
+
+    public static Optional<PairState> read(ReplicaFiles files) throws IOException {
+        return Files.exists(files.pairState())
+                ? Optional.of(StoredJson.MAPPER.readValue(files.pairState().toFile(), PairState.class))
+                : Optional.empty();
+    }
+
+    public static void delete(ReplicaFiles files) throws IOException {
+        Files.deleteIfExists(files.pairState());
+    }
+}

@@ -1,0 +1,50 @@
+package dev.belay.qemu.replication;
+
+import dev.belay.model.PairPurpose;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.disk.BulkQueue;
+import dev.belay.qemu.disk.BulkQueue.Urgency;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/**
+ * A disk sync's slot in one server's queue of bulk transfers. The slot is acquired only if the sync
+ * turns out to be large.
+ *
+ * <p>A sync first waits in the receiver's queue, then in the sender's. Each server has a separate
+ * queue for incoming syncs, so servers that send to each other cannot deadlock.
+ */
+public final class SyncTicket implements AutoCloseable {
+    private final BulkQueue queue;
+    private final Urgency urgency;
+    private final int priority;
+    private final String jobDescription;
+    private Optional<BulkQueue.Slot> slot = Optional.empty();
+
+    private SyncTicket(BulkQueue queue, Urgency urgency, String jobDescription, VmSpec vm) {
+        this.queue = queue;
+        this.urgency = urgency;
+        this.priority = vm.priority();
+        this.jobDescription = jobDescription;
+    }
+
+    public static SyncTicket of(BulkQueue queue, VmSpec vm, PairPurpose purpose) {
+        return purpose == PairPurpose.MIGRATION
+                ? new SyncTicket(queue, Urgency.MIGRATION, "migrations", vm)
+                : new SyncTicket(queue, Urgency.RESYNC, "syncs", vm);
+    }
+
+    public static SyncTicket forVerification(BulkQueue queue, VmSpec vm) {
+        return new SyncTicket(queue, Urgency.BACKGROUND, "verifications", vm);
+    }
+
+    /** Blocks like {@link BulkQueue#enter}. Call it at most once. */
+    public void await(Consumer<String> whileWaiting) {
+        slot = Optional.of(queue.enter(urgency, priority, jobDescription, whileWaiting));
+    }
+
+    @Override
+    public void close() {
+        slot.ifPresent(BulkQueue.Slot::close);
+    }
+}

@@ -1,0 +1,411 @@
+package dev.belay.qemu.replication;
+
+import dev.belay.decision.VmInput.Timing;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.Epoch;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.os.TimeMark;
+import dev.belay.os.Await;
+import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.host.LapTimer;
+import dev.belay.qemu.replication.PairQmp.Command;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.GuestPriority;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Promotes a lockstep secondary to a standalone replica. All methods block.
+ *
+ * <p>Most of the work starts as soon as the primary is lost, while the cluster is still deciding
+ * which replica continues. Until the secondary is selected, its guest stays paused and its output
+ * is blocked. If the primary is selected, the secondary is killed and its disks are synced again,
+ * so the preparation does no harm.
+ *
+ * <p>Clients wait during a takeover. QEMU's monitor reads commands one byte at a time, at about 20
+ * microseconds per byte, so this class sends as few commands as possible.
+ */
+public final class Takeover {
+    private static final Logger log = LoggerFactory.getLogger(Takeover.class);
+
+    /** A slow disk can block QEMU's main loop for a long time after the takeover. */
+    private static final Duration TAKEOVER_TIMEOUT = Duration.ofMinutes(2);
+
+    private static final Duration GUEST_START_TIMEOUT = Duration.ofSeconds(30);
+
+    private static final Duration LOG_INTERVAL = Duration.ofSeconds(10);
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
+
+    private static final List<Command> STATUS_COMMANDS =
+            List.of(new Command("query-migrate"), new Command("query-status"));
+
+    /**
+     * These commands end lockstep, which makes QEMU start the guest, and then pause the guest at
+     * once. If QEMU starts the guest only after the "stop", a later status check pauses it.
+     */
+    private static final List<Command> TAKEOVER_COMMANDS =
+            Stream.concat(
+                            Stream.of(new Command("x-colo-lost-heartbeat"), new Command("stop")),
+                            STATUS_COMMANDS.stream())
+                    .toList();
+
+    private final Replica replica;
+    private final PairQmp qmp;
+    private final DiskCopyFiles diskCopies;
+    private final BooleanSupplier lockstepObserved;
+    private final int nicCount;
+    private final int diskCount;
+
+    private final ReentrantLock lock = new ReentrantLock();
+
+    /** Set once the preparation is complete and the guest may be resumed. Guarded by the lock. */
+    private @Nullable OverlayMerge preparedMerge;
+
+    /** Guarded by the lock. */
+    private boolean isClosed;
+
+    /**
+     * Whether preparation has been attempted. A retry must query QEMU to find out how far that
+     * attempt got. Guarded by the lock.
+     */
+    private boolean hasStarted;
+
+    /**
+     * Creates a takeover without starting it.
+     * @param lockstepObserved whether QEMU has reported to this process that it is in lockstep
+     */
+    public Takeover(Replica replica, PairQmp qmp, DiskCopyFiles diskCopies, BooleanSupplier lockstepObserved) {
+        this.replica = replica;
+        this.qmp = qmp;
+        this.diskCopies = diskCopies;
+        this.lockstepObserved = lockstepObserved;
+        this.nicCount = replica.manifest().spec().nics().size();
+        this.diskCount = replica.manifest().spec().disks().size();
+    }
+
+    /** Performs the steps that do not depend on which replica the cluster selects. */
+    public void prepare() throws IOException {
+        var laps = new LapTimer();
+        lock.lock();
+        try {
+            prepare(laps);
+        } finally {
+            lock.unlock();
+        }
+        log.info(
+                "{} has prepared its takeover and is waiting to be selected: {}",
+                replica.runRight(),
+                laps.timings());
+    }
+
+    /**
+     * Prepares the takeover unless it is already prepared, and can be retried after a failure. The
+     * caller must hold the lock.
+     *
+     * <p>Each disk has overlay files that hold the writes since the last checkpoint. When lockstep
+     * ends, QEMU merges them into the disk and then lets the guest write to the disk directly. If
+     * QEMU crashes during the merge, a marker file ensures that the merge is repeated when the VM
+     * next starts. Repeating it would overwrite any direct writes, so the guest stays paused until
+     * the marker is removed, however long that takes. The guest may run for a few milliseconds
+     * before it is paused, but its output is blocked.
+     */
+    private OverlayMerge prepare(LapTimer laps) throws IOException {
+        if (isClosed) {
+            throw exitedException();
+        }
+        if (preparedMerge != null) {
+            laps.lap("prepared the takeover while the decision was pending");
+            return preparedMerge;
+        }
+        GuestPriority.boost(replica);
+        var longTimeoutQmp = qmp.withTimeout(TAKEOVER_TIMEOUT);
+        // Only this class ends lockstep, so the first attempt need not query QEMU.
+        var merge = new OverlayMerge(longTimeoutQmp, !hasStarted && lockstepObserved.getAsBoolean());
+        hasStarted = true;
+        lockOutPrimary(longTimeoutQmp);
+        // This must follow the lockout, because enabling flushes waits for the requests in flight,
+        // and a dead primary may have left a request incomplete.
+        UnflushedOverlays.enableFlushes(replica, diskCopies.paths(), longTimeoutQmp);
+        merge.writeMarkers();
+        laps.lap("locked out the other server");
+        merge.pauseGuest(endLockstep(longTimeoutQmp, merge.isInLockstep));
+        laps.lap("took over");
+        // Check again, because QEMU may have started the guest only after the previous check.
+        merge.pauseGuest(longTimeoutQmp.status());
+        // Attach to the bridges only now, when both the pause and the packet filter keep the guest
+        // from transmitting.
+        Await.runConcurrently(merge::awaitMerged, replica::attachTapsToBridges);
+        laps.lap("committed the latest writes to disk");
+        preparedMerge = merge;
+        return merge;
+    }
+
+    /**
+     * Completes the takeover after the cluster has selected this replica. This method can be
+     * retried after a failure.
+     * @param unblockOutput unblocks the guest's network output
+     */
+    public List<Timing> finish(Await.Step unblockOutput) throws IOException {
+        lock.lock();
+        try {
+            return finishLocked(unblockOutput);
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private List<Timing> finishLocked(Await.Step unblockOutput) throws IOException {
+        var laps = new LapTimer();
+        var merge = prepare(laps);
+        unblockOutput.run();
+        merge.resumeGuest();
+        replica.tpmSaver().onTakeover();
+        // The failover benchmark uses the timestamp of this log line, because the cluster records
+        // the takeover only later.
+        log.info("{} is now serving clients", replica.runRight());
+        laps.lap("unblocked network output and resumed the guest");
+        announce(qmp.withTimeout(TAKEOVER_TIMEOUT), nicCount);
+        // Clients are no longer waiting, and the remaining steps may be slow.
+        GuestPriority.reset(replica);
+        merge.blockIfMergeFailed();
+        removeLockstepNodes(qmp);
+        // Close the flush counter's file, because keeping it open would make QEMU depend on the
+        // local disk.
+        qmp.deleteNodes(List.of(FlushCounter.EXPORT_NAME));
+        diskCopies.discardOverlays(replica.manifest().spec(), replica.runRight().epoch());
+        laps.lap("released the temporary lockstep disk buffers");
+        return laps.timings();
+    }
+
+    /**
+     * Waits until the takeover has stopped accessing the VM's files, so that another replica can
+     * use them. Call this after the replica has exited. Throws if the takeover is stuck on disk
+     * I/O.
+     */
+    public void close() {
+        try {
+            if (!lock.tryLock(CLOSE_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
+                throw new HypervisorException(
+                        replica.runRight()
+                                + " exited during takeover, and writes to its disk directory are stuck. Nothing was cleaned up. Fix the storage or reboot the server.",
+                        false);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw exitedException();
+        }
+        isClosed = true;
+        lock.unlock();
+    }
+
+    private HypervisorException exitedException() {
+        return new HypervisorException(
+                replica.runRight()
+                        + " exited during takeover. Its latest writes are preserved and will be committed to its disks the next time it starts on this server.",
+                true);
+    }
+
+    /**
+     * Disconnects the secondary from its primary. This is needed no matter which replica continues.
+     */
+    private void lockOutPrimary(PairQmp longTimeoutQmp) throws IOException {
+        Await.runConcurrently(
+                // Otherwise QEMU would keep waiting for a hung or unreachable primary.
+                () -> qmp.yankMigration(idsForAllNics(PairCommand::secondaryChardevs)),
+                () -> {
+                    // A primary that is still alive could write to the disk copy through the NBD
+                    // server.
+                    qmp.tryRun("nbd-server-stop", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
+                    // Remove the redirectors to the primary. From now on, output is blocked only at
+                    // the tap.
+                    longTimeoutQmp.removeObjects(idsForAllNics(PairCommand::secondaryObjects));
+                });
+    }
+
+    private List<String> idsForAllNics(IntFunction<List<String>> ids) {
+        return IntStream.range(0, nicCount).mapToObj(ids).flatMap(List::stream).toList();
+    }
+
+    /** Ends lockstep, waits for QEMU to leave it, and returns the guest's run state. */
+    private String endLockstep(PairQmp qmp, boolean isInLockstep) {
+        var status = runAndGetStatus(qmp, isInLockstep ? TAKEOVER_COMMANDS : STATUS_COMMANDS);
+        var deadline = TimeMark.after(GUEST_START_TIMEOUT);
+        while (!hasLeftLockstep(status)) {
+            if (deadline.hasPassed() || !Await.sleepMillis(Await.POLL_MILLIS)) {
+                throw new HypervisorException(
+                        replica.runRight()
+                                + " took over, but its guest is not running: QEMU reports '"
+                                + status
+                                + "'. Belay will retry.",
+                        true);
+            }
+            status = runAndGetStatus(qmp, STATUS_COMMANDS);
+        }
+        return status;
+    }
+
+    /**
+     * Runs the commands, which must end with {@link #STATUS_COMMANDS}. Returns {@code colo} if QEMU
+     * is still in lockstep, and otherwise the guest's run state.
+     */
+    private static String runAndGetStatus(PairQmp qmp, List<Command> commands) {
+        var replies = qmp.runAll(commands.stream());
+        var migration = replies.get(replies.size() - 2).path("status").asText();
+        return migration.equals("colo") ? migration : replies.getLast().path("status").asText();
+    }
+
+    /**
+     * Returns whether lockstep has ended, even if the guest has panicked, powered off or paused on
+     * an I/O error. Those states are reported elsewhere.
+     */
+    private static boolean hasLeftLockstep(String status) {
+        return !status.equals("colo")
+                && !status.equals("inmigrate")
+                && !status.equals("finish-migrate");
+    }
+
+    /** Announces the guest's new location to the network switches. */
+    public static void announce(PairQmp qmp, int nicCount) {
+        if (nicCount > 0) {
+            qmp.run(
+                    "announce-self",
+                    QmpClient.arguments()
+                            .put("initial", 50)
+                            .put("max", 500)
+                            .put("rounds", 5)
+                            .put("step", 50));
+        }
+    }
+
+    private void removeLockstepNodes(PairQmp qmp) {
+        qmp.removeChardevs(idsForAllNics(PairCommand::secondaryChardevs));
+        for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
+            var localNode = QemuCommand.localCopyName(diskIndex, replica.runRight().epoch());
+            if (!qmp.nodes().getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of()).containsValue(localNode)) {
+                qmp.reopen(diskIndex, localNode);
+            }
+            qmp.deleteNodes(PairCommand.secondaryNodeNames(diskIndex));
+        }
+        qmp.setMigrationCapabilities(false, "x-colo", "return-path");
+    }
+
+    /**
+     * Tracks the disks whose overlays are not merged yet (safety.md 18), and keeps the guest paused
+     * during the merge.
+     */
+    private final class OverlayMerge {
+        private final PairQmp qmp;
+        private final VmSpec spec = replica.manifest().spec();
+        private final Epoch epoch = replica.runRight().epoch();
+        private final Set<String> unmergedDisks = new TreeSet<>();
+        private boolean isInLockstep;
+        private boolean isGuestPaused;
+
+        private OverlayMerge(PairQmp qmp, boolean isInLockstep) {
+            this.qmp = qmp;
+            this.isInLockstep = isInLockstep;
+        }
+
+        /**
+         * Writes the marker files that record which disks have unmerged overlays. Call this before
+         * lockstep ends. A retry skips the disks that are already merged.
+         */
+        private void writeMarkers() throws IOException {
+            isInLockstep = isInLockstep || qmp.migrationStatus().equals("colo");
+            var nodes = isInLockstep ? Map.<String, Map<String, String>>of() : qmp.nodes();
+            var overlaidDisks =
+                    disks(diskIndex -> isInLockstep || !PairQmp.areOverlaysMerged(nodes, diskIndex))
+                            .map(DiskSpec::name)
+                            .toList();
+            unmergedDisks.addAll(diskCopies.markOverlaid(spec.name(), epoch, overlaidDisks));
+        }
+
+        private Stream<DiskSpec> disks(IntPredicate filter) {
+            return spec.checkpointedDiskIndexes().stream().filter(filter::test).map(spec.disks()::get);
+        }
+
+        /**
+         * Pauses a running guest. A guest that has panicked or is waiting for a disk is already
+         * stopped.
+         */
+        private void pauseGuest(String status) {
+            if (status.equals("running")) {
+                qmp.run("stop");
+            }
+            // An earlier attempt or node process may have paused the guest.
+            isGuestPaused |= status.equals("running") || status.equals("paused");
+        }
+
+        private void resumeGuest() {
+            if (isGuestPaused) {
+                qmp.run("cont");
+                isGuestPaused = false;
+            }
+        }
+
+        /** Waits until every merge has completed or failed. */
+        private void awaitMerged() throws IOException {
+            for (var lastLogNanos = TimeMark.now(); !unmergedDisks.isEmpty(); ) {
+                if (!replica.isRunning()) {
+                    throw exitedException();
+                }
+                var nodes = qmp.nodes();
+                for (var disk : disks(diskIndex -> PairQmp.areOverlaysMerged(nodes, diskIndex)).toList()) {
+                    if (unmergedDisks.remove(disk.name())) {
+                        diskCopies.markMerged(spec.name(), epoch, disk);
+                    }
+                }
+                if (disks(diskIndex -> !PairQmp.isOverlayMergeStopped(nodes, diskIndex))
+                        .map(DiskSpec::name)
+                        .noneMatch(unmergedDisks::contains)) {
+                    return;
+                }
+                if (lastLogNanos.isOlderThan(LOG_INTERVAL)) {
+                    lastLogNanos = TimeMark.now();
+                    log.warn(
+                            "{} is still committing its latest writes to disks {}; the storage may be slow",
+                            replica.runRight(),
+                            unmergedDisks);
+                }
+                Await.sleepMillis(Await.POLL_MILLIS);
+            }
+        }
+
+        /**
+         * If any merge has failed, blocks until the replica exits. The guest keeps running on the
+         * unmerged overlays. The takeover never completes, because the merge cannot be retried and
+         * the replica cannot get a new secondary.
+         */
+        private void blockIfMergeFailed() {
+            for (var nextLog = TimeMark.now(); !unmergedDisks.isEmpty(); Await.sleepMillis(Await.POLL_MILLIS)) {
+                if (!replica.isRunning()) {
+                    throw exitedException();
+                }
+                if (nextLog.hasPassed()) {
+                    nextLog = TimeMark.after(LOG_INTERVAL);
+                    log.error(
+                            "{} is running, but its latest writes could not be committed to disks {} and remain in overlay files. The storage may be full or failing. Fix it, then stop and start the VM, which has no secondary until then",
+                            replica.runRight(),
+                            unmergedDisks);
+                }
+            }
+        }
+    }
+}

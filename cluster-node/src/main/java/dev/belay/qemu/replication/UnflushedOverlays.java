@@ -1,0 +1,96 @@
+package dev.belay.qemu.replication;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.os.DurableFile;
+import dev.belay.qemu.disk.DiskCopyPaths;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.Replica;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.LinkedHashMap;
+import java.util.stream.Stream;
+
+/**
+ * Disables flushes of a lockstep secondary's overlays, the files that hold its writes since the
+ * last checkpoint. QEMU empties the overlays at each checkpoint, which normally costs eight flushes
+ * per disk while the guest is paused. The overlays need to be durable only after the secondary
+ * takes over (safety.md 18), so flushing stays off until then. A marker file preserves this state
+ * across node restarts.
+ */
+public final class UnflushedOverlays {
+    /**
+     * Below this cluster version, the takeover might be run by an older Belay release, which would
+     * not re-enable flushes.
+     */
+    private static final int MIN_CLUSTER_VERSION = 3;
+
+    private UnflushedOverlays() {}
+
+    /**
+     * Disables flushes if the cluster version allows it. Call this before building the secondary's
+     * command line.
+     */
+    public static void disableFlushes(ReplicaFiles files, int clusterVersion) throws IOException {
+        if (clusterVersion >= MIN_CLUSTER_VERSION) {
+            Files.writeString(files.unflushedMarker(), "");
+        }
+    }
+
+    /** Returns the file node for the named overlay. */
+    static ObjectNode fileNode(ReplicaFiles files, String overlay, Path file) {
+        return Files.exists(files.unflushedMarker()) ? namedFileNode(overlay, file, true) : plainFileNode(file);
+    }
+
+    /**
+     * Makes all past writes durable and enables future flushes. This method blocks and is
+     * idempotent.
+     */
+    static void enableFlushes(Replica replica, DiskCopyPaths paths, PairQmp qmp) throws IOException {
+        var spec = replica.manifest().spec();
+        if (spec.checkpointedDiskIndexes().isEmpty() || Files.notExists(replica.files().unflushedMarker())) {
+            return;
+        }
+        var overlays = new LinkedHashMap<String, Path>();
+        for (int diskIndex : spec.checkpointedDiskIndexes()) {
+            overlays.put(
+                    "hidden" + diskIndex,
+                    paths.hiddenOverlay(spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch()));
+            overlays.put(
+                    "active" + diskIndex,
+                    paths.activeOverlay(spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch()));
+        }
+        var arguments = QmpClient.arguments();
+        var options = arguments.putArray("options");
+        overlays.forEach((name, file) -> options.add(namedFileNode(name, file, false)));
+        // The qemu-io flushes write qcow2's cached metadata to the files, so that the fsync below
+        // covers it.
+        qmp.runAll(
+                Stream.concat(
+                        overlays.keySet().stream()
+                                .map(name ->
+                                        new PairQmp.Command(
+                                                "human-monitor-command",
+                                                QmpClient.arguments()
+                                                        .put(
+                                                                "command-line",
+                                                                "qemu-io " + name + " flush"))),
+                        Stream.of(new PairQmp.Command("blockdev-reopen", arguments))));
+        for (var file : overlays.values()) {
+            DurableFile.force(file, StandardOpenOption.WRITE);
+        }
+        Files.deleteIfExists(replica.files().unflushedMarker());
+    }
+
+    private static ObjectNode namedFileNode(String overlay, Path file, boolean noFlush) {
+        var node = plainFileNode(file).put("node-name", overlay + "-file");
+        node.putObject("cache").put("no-flush", noFlush);
+        return node;
+    }
+
+    private static ObjectNode plainFileNode(Path file) {
+        return QmpClient.arguments().put("driver", "file").put("filename", file.toString());
+    }
+}

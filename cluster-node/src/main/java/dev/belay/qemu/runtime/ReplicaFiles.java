@@ -1,0 +1,258 @@
+package dev.belay.qemu.runtime;
+
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
+import dev.belay.os.Directories;
+import dev.belay.qemu.libvirt.StartDirectory;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The runtime directory of a replica (one VM's instance on this server) and the files in it. The
+ * epoch is the instance's sequence number. Some files are used only while the replica is paired
+ * with a peer on another server; the primary of a pair replicates the VM to the secondary.
+ */
+public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
+    private static final Logger log = LoggerFactory.getLogger(ReplicaFiles.class);
+    private static final int MAX_SOCKET_PATH_BYTES = 107;
+
+    /**
+     * The processes of a replica. Each has its own watchdog process, which can pause or kill it.
+     */
+    public enum Role {
+        QEMU("qemu"),
+        STORAGE("disks"),
+        TPM("tpm");
+
+        private final String baseName;
+
+        Role(String baseName) {
+            this.baseName = baseName;
+        }
+    }
+
+    public static Path root(Path runDir) {
+        return runDir.resolve("vm");
+    }
+
+    public static ReplicaFiles of(Path runDir, VmName vm, Epoch epoch) {
+        return new ReplicaFiles(
+                root(runDir).resolve(vm.value()).resolve(epoch.toString()), vm, epoch);
+    }
+
+    /** Lists all replica directories, including those whose manifest was never written. */
+    public static List<ReplicaFiles> listAll(Path runDir) {
+        var replicas = new ArrayList<ReplicaFiles>();
+        for (var vmDir : subdirectories(root(runDir), "[a-z][a-z0-9-]{0,39}")) {
+            replicas.addAll(listForVm(runDir, new VmName(vmDir.getFileName().toString())));
+        }
+        return replicas;
+    }
+
+    public static List<ReplicaFiles> listForVm(Path runDir, VmName vm) {
+        return subdirectories(root(runDir).resolve(vm.value()), "e\\d{1,18}").stream()
+                .map(dir -> dir.getFileName().toString())
+                .map(name -> of(runDir, vm, new Epoch(Long.parseLong(name.substring(1)))))
+                .toList();
+    }
+
+    private static List<Path> subdirectories(Path dir, String nameRegex) {
+        if (!Files.isDirectory(dir)) {
+            return List.of();
+        }
+        try (var files = Files.list(dir)) {
+            return files.filter(file -> file.getFileName().toString().matches(nameRegex))
+                    .filter(Files::isDirectory)
+                    .sorted()
+                    .toList();
+        } catch (IOException e) {
+            throw new UncheckedIOException("Cannot list " + dir, e);
+        }
+    }
+
+    public boolean socketPathsFit() {
+        return watchdogSocket(Role.STORAGE).toString().getBytes(StandardCharsets.UTF_8).length
+                <= MAX_SOCKET_PATH_BYTES;
+    }
+
+    public Path manifest() {
+        return dir.resolve("manifest.json");
+    }
+
+    /**
+     * Returns the file that stores the replica's role in its pair. It does not exist while the
+     * replica is unpaired.
+     */
+    public Path pairState() {
+        return dir.resolve("pair.json");
+    }
+
+    /** Returns the marker file that is created when contact with the given peer is lost. */
+    public Path peerLostMarker(Epoch peer) {
+        return dir.resolve("missed-" + peer);
+    }
+
+    /** Returns a socket that connects QEMU's network filters on a primary. */
+    public Path filterSocket(String name) {
+        return dir.resolve(name);
+    }
+
+    /**
+     * Returns the checksum file for a disk. The primary uses the checksums to find the blocks that
+     * it must copy.
+     */
+    public Path checksums(int diskIndex) {
+        return dir.resolve("sums" + diskIndex);
+    }
+
+    /**
+     * Returns the marker file that is created when verification finds differences between the
+     * primary's and the peer's disks.
+     */
+    public Path differencesMarker(Epoch peer) {
+        return dir.resolve("differs." + peer);
+    }
+
+    /** Returns the file that records how many times the primary has flushed the peer's disks. */
+    public Path flushCount(Epoch peer) {
+        return dir.resolve("flushes." + peer);
+    }
+
+    public Path qmpSocket(Role role) {
+        return (role == Role.QEMU ? qemuSocketDir() : dir).resolve(role.baseName + ".qmp");
+    }
+
+    public Path libvirtLink() {
+        return dir.resolve("libvirt");
+    }
+
+    public Optional<StartDirectory> startDirectory() {
+        return StartDirectory.fromLink(libvirtLink());
+    }
+
+    /**
+     * A QEMU launched by libvirt gets a separate directory, because it must not access the manifest
+     * or the watchdog sockets.
+     */
+    private Path qemuSocketDir() {
+        return startDirectory().map(StartDirectory::path).orElse(dir);
+    }
+
+    /**
+     * Returns the marker file that exists while flushing is disabled for a secondary's overlay
+     * files.
+     */
+    public Path unflushedMarker() {
+        return dir.resolve("unflushed");
+    }
+
+    public AccessGrants grants(Role role) {
+        return new AccessGrants(dir.resolve(role.baseName + ".grants"));
+    }
+
+    public Path watchdogSocket(Role role) {
+        return dir.resolve(role.baseName + ".leash");
+    }
+
+    public Path watchdogStatus(Role role) {
+        return dir.resolve(role.baseName + ".status");
+    }
+
+    /** Returns the combined log of the process and its watchdog. */
+    public Path log(Role role) {
+        return dir.resolve(role.baseName + ".log");
+    }
+
+    public Path serialLog() {
+        return dir.resolve("serial.log");
+    }
+
+    public Path agentSocket() {
+        return dir.resolve("agent");
+    }
+
+    public Path vncSocket() {
+        return dir.resolve("screen");
+    }
+
+    public Path consoleSocket() {
+        return dir.resolve("console");
+    }
+
+    /** Returns the socket on which swtpm waits for QEMU. */
+    public Path tpmSocket() {
+        return qemuSocketDir().resolve("tpm.sock");
+    }
+
+    /** Returns the NBD socket through which Belay accesses the disk that stores the TPM state. */
+    public Path tpmExportSocket() {
+        return qemuSocketDir().resolve("tpm.nbd");
+    }
+
+    /** Returns the working directory of swtpm. */
+    public Path tpmDirectory() {
+        return dir.resolve("tpm/state");
+    }
+
+    public Path tpmState() {
+        return tpmDirectory().resolve("tpm2-00.permall");
+    }
+
+    public Path cloudInitIso() {
+        return dir.resolve("seed.iso");
+    }
+
+    /** Returns the temporary file to which QEMU writes a screenshot. */
+    public Path screenshot(long number) {
+        return dir.resolve("picture" + number + ".png");
+    }
+
+    /** Returns the last lines of the process's log, for an error message. */
+    public String logTail(Role role) {
+        try {
+            var lines = Files.readAllLines(log(role), StandardCharsets.ISO_8859_1);
+            var lastLines = lines.subList(Math.max(0, lines.size() - 3), lines.size());
+            return lastLines.isEmpty() ? "no output" : String.join("; ", lastLines);
+        } catch (IOException e) {
+            return "no log file";
+        }
+    }
+
+    Path runDir() {
+        return dir.resolve("../../..").normalize();
+    }
+
+    /**
+     * Deletes the directory, and the VM's directory if that becomes empty. The last serial console
+     * output is saved first.
+     */
+    public void delete() throws IOException {
+        try {
+            ConsoleLogs.save(this);
+        } catch (IOException | RuntimeException e) {
+            log.warn("Could not save the last serial console output of {} {}", vm, epoch, e);
+        }
+        if (Files.isDirectory(dir)) {
+            try (var files = Files.list(dir)) {
+                // Delete the manifest last so that it describes anything left over after a crash.
+                for (var file : files.filter(f -> !f.equals(manifest())).toList()) {
+                    Directories.delete(file);
+                }
+            }
+            Files.deleteIfExists(manifest());
+            Files.deleteIfExists(dir);
+        }
+        var vmDir = dir.getParent();
+        if (vmDir != null && subdirectories(vmDir, ".*").isEmpty()) {
+            Files.deleteIfExists(vmDir);
+        }
+    }
+}

@@ -1,0 +1,77 @@
+package dev.belay.qemu.watchdog;
+
+import dev.belay.qemu.runtime.Manifest;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import com.fasterxml.jackson.core.JsonFactory;
+import dev.belay.model.Incarnation;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps a running VM alive after a Belay restart, until Belay has reattached to it.
+ *
+ * <p>Each of the VM's processes has a watchdog, whose deadline must be extended whenever the
+ * server's lease is renewed. If an extension is late, the watchdog pauses the VM, or kills it if it
+ * has a shared disk. This class therefore reads only two fields of the {@link Manifest}, because
+ * full deserialization is slow in a new JVM.
+ */
+public final class DiscoveredWatchdogs {
+    private static final Logger log = LoggerFactory.getLogger(DiscoveredWatchdogs.class);
+    private static final JsonFactory JSON = new JsonFactory();
+
+    private final Incarnation incarnation;
+    private final List<Watchdog> watchdogs = new ArrayList<>();
+
+    private DiscoveredWatchdogs(ReplicaFiles files, Incarnation incarnation) {
+        this.incarnation = incarnation;
+        for (var role : ReplicaFiles.Role.values()) {
+            if (Files.exists(files.watchdogSocket(role))) {
+                watchdogs.add(new Watchdog(files.watchdogSocket(role)));
+            }
+        }
+    }
+
+    /** Returns the VM's watchdogs, or empty if the manifest does not show the VM as running. */
+    public static Optional<DiscoveredWatchdogs> of(ReplicaFiles files) {
+        var incarnation = Incarnation.NONE;
+        boolean isRunning = false;
+        try (var parser = JSON.createParser(files.manifest().toFile())) {
+            while (parser.nextValue() != null) {
+                switch (parser.getParsingContext().pathAsPointer().toString()) {
+                    case "/right/incarnation/value" ->
+                            incarnation = new Incarnation(parser.getLongValue());
+                    case "/phase" ->
+                            isRunning = Manifest.Phase.RUNNING.name().equals(parser.getText());
+                    case "/spec" -> parser.skipChildren();
+                    default -> {}
+                }
+            }
+        } catch (IOException | IllegalArgumentException e) {
+            log.debug("Cannot scan the manifest in {}", files.dir(), e);
+            return Optional.empty();
+        }
+        return isRunning ? Optional.of(new DiscoveredWatchdogs(files, incarnation)) : Optional.empty();
+    }
+
+    public Incarnation incarnation() {
+        return incarnation;
+    }
+
+    /**
+     * Extends the deadlines, provided that the lease was granted to the same incarnation
+     * (generation number) of this server that started the VM (safety.md 9). This method does not
+     * block, and does not resume paused processes.
+     */
+    public void extend(Incarnation grantedIncarnation, long deadline) {
+        if (grantedIncarnation.equals(incarnation)) {
+            for (var watchdog : watchdogs) {
+                watchdog.extend(deadline);
+            }
+        }
+    }
+}

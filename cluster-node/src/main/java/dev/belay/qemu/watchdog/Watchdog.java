@@ -1,0 +1,384 @@
+package dev.belay.qemu.watchdog;
+
+import dev.belay.qemu.runtime.ProcessId;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import dev.belay.os.Tool;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.qmp.QmpLineReader;
+import dev.belay.qemu.runtime.Manifest.WatchedProcess;
+import dev.belay.qemu.runtime.ReplicaFiles.Role;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Client for one watchdog process ({@code belay-leash}), which runs QEMU or a helper program as its
+ * child.
+ *
+ * <p>A server may run VMs only while it holds a lease from the cluster, and each lease renewal
+ * extends the watchdog's deadline. If the deadline is not extended, the watchdog pauses or kills
+ * its child, even if this JVM has hung or died (safety.md 9).
+ */
+public final class Watchdog {
+    private static final Logger log = LoggerFactory.getLogger(Watchdog.class);
+    private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(2);
+
+    /**
+     * How long before the deadline a watchdog pauses its child: 3 x the default {@link
+     * QemuSettings#killBudget}. If another budget is configured, {@link #isPaused} becomes true
+     * slightly early or late.
+     */
+    private static final long PAUSE_LEAD_NANOS = 750_000_000L;
+
+    /**
+     * Part of the error that a watchdog prints if its deadline passed before it could start the
+     * child.
+     */
+    private static final String DEADLINE_PASSED_ERROR = "the deadline is over";
+
+    private static final String OK_REPLY = "ok";
+    private static final String PAUSED_REPLY = "refused: paused";
+
+    /**
+     * Uses platform threads so that deadline extensions are never delayed. Virtual threads could be
+     * starved, because starting a VM pins a carrier thread while it spawns a process. The pool
+     * normally has one thread, plus one for each hung watchdog.
+     */
+    private static final ExecutorService SEND_EXECUTOR =
+            Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("leash-", 0).factory());
+
+    private final Path socket;
+    private final AtomicLong desiredDeadline = new AtomicLong();
+    private final AtomicLong sentDeadline = new AtomicLong();
+    private final AtomicBoolean sending = new AtomicBoolean();
+
+    /** True from when the watchdog reports a pause until it reports that the child has resumed. */
+    private volatile boolean paused;
+
+    /** The deadline of a {@link #wake} call that has not been sent yet, or 0 for none. */
+    private final AtomicLong pendingWakeDeadline = new AtomicLong();
+
+    public Watchdog(Path socket) {
+        this.socket = socket;
+    }
+
+    /**
+     * Returns true if the watchdog has reported a pause, or if it is due to have paused the child
+     * by now.
+     * @param now the current CLOCK_BOOTTIME
+     */
+    public boolean isPaused(long now) {
+        long deadline = desiredDeadline.get();
+        return paused || (deadline != 0 && now >= deadline - PAUSE_LEAD_NANOS);
+    }
+
+    /**
+     * Makes the watchdog pause the child at the deadline instead of killing it. This method blocks.
+     * @return false if the watchdog will still kill the child
+     */
+    public boolean enablePausing() {
+        try {
+            return sendCommand("pausable").equals(OK_REPLY);
+        } catch (IOException e) {
+            log.warn("Watchdog at {} is not responding: {}", socket, e.toString());
+            return false;
+        }
+    }
+
+    /**
+     * Asynchronously pauses the child until {@link #wake} is called. This requires {@link
+     * #enablePausing}.
+     */
+    public void pause() {
+        SEND_EXECUTOR.execute(() -> {
+            try {
+                paused |= sendCommand("pause").equals(OK_REPLY);
+            } catch (IOException e) {
+                log.debug("Watchdog at {} is not responding: {}", socket, e.toString());
+            }
+        });
+    }
+
+    /**
+     * Asynchronously sets TCP_NODELAY on the child's connections, so that small messages are sent
+     * immediately.
+     */
+    public void enableTcpNoDelay() {
+        SEND_EXECUTOR.execute(() -> {
+            try {
+                var reply = sendCommand("hurry");
+                if (!reply.equals(OK_REPLY)) {
+                    log.info(
+                            "Watchdog at {} cannot set TCP_NODELAY, so checkpoints take up to 40 ms longer: {}. In a container, add the SYS_PTRACE capability",
+                            socket,
+                            reply);
+                }
+            } catch (IOException e) {
+                log.debug("Watchdog at {} is not responding: {}", socket, e.toString());
+            }
+        });
+    }
+
+    /**
+     * Asynchronously resumes a paused child and lets it run until the deadline. The deadline must
+     * come from a lease that the cluster's quorum granted. Call this on every lease renewal while
+     * {@link #isPaused} is true.
+     */
+    public void wake(long deadline) {
+        pendingWakeDeadline.accumulateAndGet(deadline, Math::max);
+        extend(deadline);
+    }
+
+    /**
+     * Starts the program under a watchdog, which enforces the deadline from the outset. This method
+     * blocks, usually briefly. If the deadline passes during the launch on a busy server, the
+     * launch is retried with the latest deadline.
+     * @param leaseDeadline supplies the latest deadline, and throws if the lease has expired
+     * @param environment additions to the program's environment, as NAME=VALUE
+     */
+    public static WatchedProcess start(
+            QemuSettings settings,
+            ReplicaFiles files,
+            Role role,
+            LongSupplier leaseDeadline,
+            List<String> environment,
+            List<String> command) {
+        var childArgs = Stream.concat(Stream.of("--"), command.stream()).toList();
+        return launch(settings, files, role, leaseDeadline, environment, command.getFirst(), childArgs);
+    }
+
+    /**
+     * Works like {@link #start}, but attaches the watchdog to a QEMU that libvirt has already
+     * started.
+     */
+    public static WatchedProcess attach(
+            QemuSettings settings, ReplicaFiles files, LongSupplier leaseDeadline, ProcessId qemu) {
+        return launch(
+                settings,
+                files,
+                Role.QEMU,
+                leaseDeadline,
+                List.of(),
+                "QEMU",
+                List.of("--hold", qemu.pid() + ":" + qemu.startTicks()));
+    }
+
+    /**
+     * Makes the watchdog stop the given Xen domain when the child process exits. This method
+     * blocks.
+     */
+    public void guardXenDomain(int id) throws IOException {
+        var reply = sendCommand("domain " + id);
+        if (!reply.equals(OK_REPLY)) {
+            throw new HypervisorException(
+                    "The watchdog cannot guard the Xen domain: " + reply, true);
+        }
+    }
+
+    private static WatchedProcess launch(
+            QemuSettings settings,
+            ReplicaFiles files,
+            Role role,
+            LongSupplier leaseDeadline,
+            List<String> environment,
+            String programName,
+            List<String> childArgs) {
+        var command = envCommand(settings, role);
+        command.addAll(environment);
+        command.addAll(
+                List.of(
+                        settings.watchdog().toString(),
+                        "--socket",
+                        files.watchdogSocket(role).toString(),
+                        "--status",
+                        files.watchdogStatus(role).toString(),
+                        "--deadline",
+                        Long.toString(leaseDeadline.getAsLong()),
+                        "--kill-budget",
+                        Long.toString(settings.killBudget().toMillis()),
+                        "--log",
+                        files.log(role).toString()));
+        if (settings.livenessPort() != 0) {
+            command.add("--lifeline");
+            command.add(resolveAddress(settings.nbdAddress()) + ":" + settings.livenessPort());
+        }
+        if (files.grants(role).isConfined()) {
+            command.addAll(List.of("--confine", files.grants(role).file().toString()));
+        }
+        if (role == Role.TPM) {
+            command.addAll(List.of("--directory", files.tpmDirectory().toString()));
+        }
+        command.addAll(childArgs);
+        var result = Tool.run(settings.timeout(), command);
+        if (!result.isSuccess() && result.errorMessage().contains(DEADLINE_PASSED_ERROR)) {
+            log.warn(
+                    "Retrying the launch of {}: the lease deadline passed before its watchdog started",
+                    programName);
+            return launch(settings, files, role, leaseDeadline, environment, programName, childArgs);
+        }
+        if (!result.isSuccess()) {
+            throw new HypervisorException(
+                    programName + " could not be started by its watchdog: " + result.errorMessage(), true);
+        }
+        var status =
+                WatchdogStatus.read(files.watchdogStatus(role))
+                        .orElseThrow(() ->
+                                new HypervisorException(
+                                        "The watchdog for "
+                                                + programName
+                                                + " did not write its status to "
+                                                + files.watchdogStatus(role)
+                                                + ". Check whether the file system is full.",
+                                        true));
+        return new WatchedProcess(
+                new ProcessId(status.childPid(), status.childStartTicks()),
+                // The watchdog may already have exited if its child failed immediately.
+                ProcessId.of(status.watchdogPid()).orElse(new ProcessId(status.watchdogPid(), 0)));
+    }
+
+    /**
+     * Returns an {@code env} command prefix. Its variables affect only the child, because the
+     * watchdog is statically linked.
+     */
+    private static List<String> envCommand(QemuSettings settings, Role role) {
+        var command = new ArrayList<>(List.of("env"));
+        if (role == Role.STORAGE) {
+            // Let malloc reuse large buffers. By default it would map new memory for each large I/O
+            // request.
+            command.add(
+                    "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=33554432:glibc.malloc.trim_threshold=67108864");
+        }
+        if (role != Role.TPM && Files.exists(settings.seekLibrary())) {
+            command.add(
+                    "LD_PRELOAD=%s %s"
+                            .formatted(
+                                    settings.seekLibrary(),
+                                    System.getenv().getOrDefault("LD_PRELOAD", "")));
+        }
+        return command;
+    }
+
+    private static String resolveAddress(String address) {
+        try {
+            return InetAddress.getByName(address).getHostAddress();
+        } catch (IOException e) {
+            return address;
+        }
+    }
+
+    /**
+     * Extends the deadline without blocking, and never shortens it. A hung watchdog does not delay
+     * other watchdogs, and receives the latest deadline once it responds again.
+     */
+    public void extend(long deadline) {
+        desiredDeadline.accumulateAndGet(deadline, Math::max);
+        if (sending.compareAndSet(false, true)) {
+            SEND_EXECUTOR.execute(this::sendPendingDeadlines);
+        }
+    }
+
+    /**
+     * Extends the deadline and blocks until the watchdog replies.
+     * @return whether the watchdog will keep its child running until the deadline
+     */
+    public boolean extendAndWait(long deadline) {
+        try {
+            boolean accepted = sendCommand("extend " + deadline).equals(OK_REPLY);
+            if (accepted) {
+                desiredDeadline.accumulateAndGet(deadline, Math::max);
+            }
+            return accepted;
+        } catch (IOException e) {
+            log.warn("Watchdog at {} is not responding: {}", socket, e.toString());
+            return false;
+        }
+    }
+
+    private void sendPendingDeadlines() {
+        var succeeded = false;
+        try {
+            while (hasUnsentDeadline()) {
+                long deadline = desiredDeadline.get();
+                long wakeDeadline = pendingWakeDeadline.getAndSet(0);
+                onReply(sendCommand(wakeDeadline == 0 ? "extend " + deadline : "wake " + wakeDeadline));
+                sentDeadline.set(wakeDeadline == 0 ? deadline : wakeDeadline);
+            }
+            succeeded = true;
+        } catch (IOException e) {
+            // The watchdog has exited or is hung. The command is retried at the next lease renewal.
+            log.debug("Watchdog at {} is not responding: {}", socket, e.toString());
+        } finally {
+            sending.set(false);
+        }
+        if (succeeded && hasUnsentDeadline()) {
+            // A new deadline arrived after the loop ended but before the flag was cleared.
+            extend(desiredDeadline.get());
+        }
+    }
+
+    private boolean hasUnsentDeadline() {
+        return pendingWakeDeadline.get() != 0 || desiredDeadline.get() > sentDeadline.get();
+    }
+
+    private void onReply(String reply) {
+        switch (reply) {
+            case OK_REPLY -> paused = false;
+            case PAUSED_REPLY -> paused = true;
+            default -> log.warn("Watchdog at {} sent an unexpected reply: {}", socket, reply);
+        }
+    }
+
+    private String sendCommand(String command) throws IOException {
+        try (var channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
+            CompletableFuture.delayedExecutor(REPLY_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+                    .execute(() -> close(channel));
+            channel.connect(UnixDomainSocketAddress.of(socket));
+            channel.write(ByteBuffer.wrap((command + "\n").getBytes(StandardCharsets.US_ASCII)));
+            var reply = new QmpLineReader(channel).readLine();
+            return reply == null ? "nothing" : reply;
+        }
+    }
+
+    /**
+     * Blocks until the watchdog exits or cannot be reached. A watchdog exits when its child does.
+     */
+    public void awaitExit() {
+        try (var channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
+            channel.connect(UnixDomainSocketAddress.of(socket));
+            var buffer = ByteBuffer.allocate(1);
+            while (channel.read(buffer) >= 0) {
+                buffer.clear();
+            }
+        } catch (IOException e) {
+            log.debug("Watchdog at {} has exited: {}", socket, e.toString());
+        }
+    }
+
+    private static void close(SocketChannel channel) {
+        try {
+            channel.close();
+        } catch (IOException e) {
+            log.debug("Could not close a watchdog socket", e);
+        }
+    }
+}

@@ -1,0 +1,122 @@
+package dev.belay.importer;
+
+import static dev.belay.importer.SampleDescriptions.MINIMAL_VM;
+import static dev.belay.importer.SampleDescriptions.UUID;
+import static dev.belay.importer.SampleDescriptions.hyperV;
+import static dev.belay.importer.SampleDescriptions.parseSingleVm;
+import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.warnings;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.importer.ForeignVm.Disk;
+import dev.belay.model.spec.Firmware;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+@SuppressWarnings("ByteBufferBackingArray") // Every buffer here covers a whole array.
+class HyperVReaderTest {
+    private final ForeignVm vm = parseSingleVm(VmcxWriter.write(hyperV()));
+
+    @Test
+    void binaryAndXmlFormatsYieldSameVm() {
+        assertThat(parseSingleVm(TestVmDescriptions.hyperVXml(hyperV()))).isEqualTo(vm);
+    }
+
+    @Test
+    void generation2VmUsesUefi() {
+        assertThat(vm.firmware()).isEqualTo(Firmware.UEFI_SECURE);
+        assertThat(vm.tpm()).isTrue();
+        assertThat(vm.uuid()).contains(UUID);
+        assertThat(vm.memoryMiB()).isEqualTo(768);
+    }
+
+    @Test
+    void ordersControllersByManifestAndDrivesByNumber() {
+        assertThat(vm.disks())
+                .extracting(Disk::id)
+                .containsExactly("scsi0:2", "scsi0:10", "scsi1:0");
+        assertThat(vm.disks().getFirst().location())
+                .isEqualTo(new ForeignVm.ImageFile("C:\\VMs\\system_1.avhdx", Optional.empty(), false));
+    }
+
+    @Test
+    void warnsAboutFeaturesThatAreNotImported() {
+        assertThat(warnings(vm))
+                .contains("'setup.iso'", "Snapshots", "Dynamic memory")
+                .contains("cannot read", "--network SOURCE=BRIDGE:VLAN");
+    }
+
+    @Test
+    void rejectsSavedStateFile() {
+        assertThat(importError(VmcxWriter.write(Map.of("savedstate/type", "Normal"))))
+                .contains("Virtual Machines");
+    }
+
+    @Test
+    void rejectsUnknownFormatVersion() {
+        assertThat(importError(minimalVmcx().putInt(10, 0x500).array())).contains("0x500");
+    }
+
+    @Test
+    void readsNewestVersionOfKeyTable() {
+        var oldFile = MINIMAL_VM.vmcx();
+        var settings = MINIMAL_VM.hyperVSettings();
+        settings.put("settings/memory/bank/size", 999);
+        var newFile = VmcxWriter.write(settings);
+        int length = newFile.length - VmcxWriter.KEY_TABLE_OFFSET;
+        var file = ByteBuffer.allocate(oldFile.length + length).order(ByteOrder.LITTLE_ENDIAN);
+        file.put(oldFile).put(newFile, VmcxWriter.KEY_TABLE_OFFSET, length);
+        addObjects(file, 1, 2, oldFile.length, length);
+
+        assertThat(parseSingleVm(file.putShort(oldFile.length + 4, (short) 2).array()).memoryMiB())
+                .isEqualTo(999);
+        assertThat(parseSingleVm(file.putShort(oldFile.length + 4, (short) 0).array()).memoryMiB())
+                .isEqualTo(768);
+    }
+
+    @Test
+    void readsSelfReferencingObjectListOnce() {
+        var file = minimalVmcx();
+        addObjects(file, 1, 1, VmcxWriter.OBJECT_LIST_OFFSET, 0x1000);
+
+        assertThat(parseSingleVm(file.array()).disks()).hasSize(1);
+    }
+
+    @Test
+    void rejectsOverlappingKeyTables() {
+        var file = minimalVmcx();
+        addObjects(file, 100, 2, VmcxWriter.KEY_TABLE_OFFSET, file.limit() - VmcxWriter.KEY_TABLE_OFFSET);
+
+        assertThat(importError(file.array())).contains("overlap");
+    }
+
+    @Test
+    void rejectsKeyThatIsItsOwnParent() {
+        var file = minimalVmcx().putShort(VmcxWriter.FIRST_KEY_OFFSET + 6, (short) 1);
+
+        assertThat(importError(file.putInt(VmcxWriter.FIRST_KEY_OFFSET + 8, 10).array()))
+                .contains("not connected");
+    }
+
+    @Test
+    void rejectsOutOfBoundsCountsAndOffsets() {
+        assertThat(importError(minimalVmcx().putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, -1).array()))
+                .contains("out of bounds");
+        assertThat(importError(minimalVmcx().putLong(VmcxWriter.OBJECT_LIST_OFFSET + 13, Long.MAX_VALUE).array()))
+                .contains("out of bounds");
+    }
+
+    private static ByteBuffer minimalVmcx() {
+        return ByteBuffer.wrap(MINIMAL_VM.vmcx()).order(ByteOrder.LITTLE_ENDIAN);
+    }
+
+    private static void addObjects(ByteBuffer file, int count, int type, int offset, int length) {
+        file.putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, 1 + count).position(VmcxWriter.OBJECT_LIST_OFFSET + 8 + 18);
+        for (int i = 0; i < count; i++) {
+            VmcxWriter.addObject(file, type, offset, length);
+        }
+    }
+}

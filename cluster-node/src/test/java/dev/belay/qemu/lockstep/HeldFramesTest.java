@@ -1,0 +1,111 @@
+package dev.belay.qemu.lockstep;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.ByteBuffer;
+import java.util.Random;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Tests how a guest's outgoing IPv6 frames are held back until its state has been replicated. After
+ * the frames, the node sends QEMU a marker packet called a ticket. QEMU forwards the ticket to the
+ * tap device at the next replication checkpoint, and the ticket's arrival releases the frames.
+ */
+class HeldFramesTest {
+    private static final int VNET_HEADER_BYTES = 12;
+
+    private final HeldFrames heldFrames = new HeldFrames(1);
+
+    /**
+     * Converts a message for QEMU into the packet that appears on the tap device when QEMU forwards
+     * the message.
+     */
+    private static byte[] asSeenAtTap(ByteBuffer message, int headerBytes) {
+        var packet = new byte[HeldFrames.SOCKET_HEADER_BYTES + message.limit() - 8 - headerBytes];
+        message.get(
+                8 + headerBytes,
+                packet,
+                HeldFrames.SOCKET_HEADER_BYTES,
+                packet.length - HeldFrames.SOCKET_HEADER_BYTES);
+        return packet;
+    }
+
+    private static byte[] ipv6Frame(int protocol, int firstPayloadByte, int length) {
+        return ByteBuffer.allocate(HeldFrames.SOCKET_HEADER_BYTES + length)
+                .putShort(22, (short) 0x86dd)
+                .put(30, (byte) protocol)
+                .put(64, (byte) firstPayloadByte)
+                .array();
+    }
+
+    @BeforeEach
+    void detectHeaderSize() {
+        heldFrames.accept(asSeenAtTap(HeldFrames.probe(), VNET_HEADER_BYTES));
+    }
+
+    @Test
+    void ticketReleasesOnlyEarlierFrames() {
+        assertThat(heldFrames.accept(ipv6Frame(6, 1, 80))).isEmpty();
+        var firstTicket = heldFrames.ticket();
+        heldFrames.accept(ipv6Frame(6, 2, 80));
+
+        var releasedFrames = heldFrames.accept(asSeenAtTap(firstTicket, VNET_HEADER_BYTES));
+
+        var markedFrame = ipv6Frame(6, 1, 80);
+        markedFrame[16] = 1;
+        assertThat(releasedFrames).hasSize(1);
+        assertThat(asSeenAtTap(releasedFrames.getFirst(), VNET_HEADER_BYTES)).isEqualTo(markedFrame);
+        heldFrames.accept(markedFrame);
+        assertThat(heldFrames.accept(asSeenAtTap(heldFrames.ticket(), VNET_HEADER_BYTES))).hasSize(1);
+        assertThat(heldFrames.isEmpty()).isTrue();
+    }
+
+    @Test
+    void ticketFromEarlierNodeProcessReleasesNothing() {
+        var previousProcess = new HeldFrames(2);
+        previousProcess.accept(asSeenAtTap(HeldFrames.probe(), VNET_HEADER_BYTES));
+        previousProcess.accept(ipv6Frame(6, 1, 80));
+        heldFrames.accept(ipv6Frame(6, 1, 80));
+
+        assertThat(heldFrames.accept(asSeenAtTap(previousProcess.ticket(), VNET_HEADER_BYTES))).isEmpty();
+    }
+
+    @Test
+    void headerSizeChangeRequiresNewTicket() {
+        heldFrames.accept(ipv6Frame(6, 1, 80));
+        assertThat(heldFrames.accept(asSeenAtTap(heldFrames.ticket(), 0))).isEmpty();
+        assertThat(heldFrames.needsTicket()).isFalse();
+
+        heldFrames.accept(asSeenAtTap(HeldFrames.probe(), 0));
+
+        assertThat(heldFrames.needsTicket()).isTrue();
+        assertThat(heldFrames.accept(asSeenAtTap(heldFrames.ticket(), 0))).hasSize(1);
+    }
+
+    @Test
+    void neighborDiscoveryIsNotHeldAndMemoryIsBounded() {
+        heldFrames.accept(ipv6Frame(58, 136, 80));
+        assertThat(heldFrames.isEmpty()).isTrue();
+
+        for (int i = 0; i < 100; i++) {
+            heldFrames.accept(ipv6Frame(6, i, 60_000));
+        }
+        assertThat(heldFrames.release(Long.MAX_VALUE))
+                .hasSizeBetween(60, HeldFrames.MAX_BYTES / 60_000);
+    }
+
+    @Test
+    void guestOutputNeverReleasesFrames() {
+        var random = new Random(1);
+        heldFrames.accept(ipv6Frame(6, 1, 80));
+        for (int round = 0; round < Integer.getInteger("fuzz.rounds", 2000); round++) {
+            var packet = new byte[random.nextInt(130)];
+            random.nextBytes(packet);
+            if (packet.length > 24) {
+                ByteBuffer.wrap(packet).putShort(22, random.nextBoolean() ? 0 : (short) 0x86dd);
+            }
+            assertThat(heldFrames.accept(packet)).isEmpty();
+        }
+    }
+}

@@ -1,0 +1,317 @@
+package dev.belay.qemu.replication;
+
+import dev.belay.qemu.lockstep.ColoSecondary;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.belay.decision.DiskHistory;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.spec.KernelBoot;
+import dev.belay.model.spec.ProtectionLevel;
+import dev.belay.model.spec.NicSpec;
+import dev.belay.model.PairAddress;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.SpecCheck;
+import dev.belay.qemu.disk.DiskCopyFiles;
+import dev.belay.qemu.host.ConfinementSettings;
+import dev.belay.qemu.host.PairSettings;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.runtime.Manifest;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import dev.belay.replica.HypervisorException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Tests the QEMU command lines and the files of a pair, which is a VM's primary and secondary
+ * instance. No QEMU is started.
+ *
+ * <p>The secondary keeps its latest writes in overlay files. When it takes over, it marks its disks
+ * as "overlaid" until it has merged those files.
+ */
+class PairCommandsAndFilesTest {
+    private static final DiskSpec ROOT_DISK =
+            new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 1);
+    private static final RunRight PRIMARY_RUN_RIGHT =
+            new RunRight(
+                    new VmName("web"), new Epoch(7), new ServerName("alpha"), new Incarnation(3));
+    private static final RunRight SECONDARY_RUN_RIGHT =
+            new RunRight(
+                    new VmName("web"), new Epoch(8), new ServerName("beta"), new Incarnation(1));
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    private static QemuSettings settings(Path runDir, Path disksDir) {
+        return new QemuSettings(
+                Path.of("/usr/bin/qemu-system-x86_64"),
+                Path.of("/usr/bin/qemu-storage-daemon"),
+                Path.of("/nowhere/qemu-img"),
+                Path.of("/usr/bin/belay-leash"),
+                "kvm:tcg",
+                "pc",
+                "",
+                runDir,
+                disksDir,
+                "beta",
+                "10.0.0.2",
+                0,
+                Duration.ofMillis(250),
+                QemuSettings.DEFAULT_TIMEOUT,
+                PairSettings.DEFAULT,
+                ConfinementSettings.DEFAULT);
+    }
+
+    private static VmSpec spec(DiskSpec... disks) {
+        return VmSpec.of(SECONDARY_RUN_RIGHT.vm(), 512)
+                .withCpus(2)
+                .withBoot(Optional.of(new KernelBoot("/boot/k", "/boot/i", "quiet")))
+                .withDisks(List.of(disks))
+                .withNics(List.of(new NicSpec("br0", "52:54:00:12:34:56", Optional.of("10.0.0.5"))))
+                .withLevel(ProtectionLevel.SYSTEM);
+    }
+
+    private static final String EXPECTED_SECONDARY_COMMAND =
+            """
+            /usr/bin/qemu-system-x86_64
+            -name guest=web
+            -machine pc-i440fx-11.1,accel=kvm:tcg
+            -m 512
+            -smp 2
+            -nodefaults
+            -no-user-config
+            -display none
+            -sandbox on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny
+            -action panic=pause,shutdown=pause
+            -chardev socket,id=qmp0,path=/run/belay/vm/web/e8/qemu.qmp,server=on,wait=off
+            -object monitor-qmp,id=monitor0,chardev=qmp0
+            -chardev socket,id=serial0,path=/run/belay/vm/web/e8/console,server=on,wait=off,logappend=on,logfile=/run/belay/vm/web/e8/serial.log
+            -serial chardev:serial0
+            -device pvpanic-pci,id=panic0,addr=0x3
+            -kernel /boot/k
+            -initrd /boot/i
+            -append quiet
+            -netdev tap,id=hn0,vhost=off,ifname=bly0.0,script=no,downscript=no
+            -device virtio-net-pci,id=e0,netdev=hn0,mac=52:54:00:12:34:56,romfile=,addr=0x4
+            -blockdev {"driver":"nbd","node-name":"leg0L.e8","server":{"type":"inet","host":"10.0.0.2","port":"4711"},"export":"web-root.e8","reconnect-delay":0,"discard":"unmap"}
+            -blockdev {"driver":"nbd","node-name":"parent0","server":{"type":"inet","host":"10.0.0.2","port":"4711"},"export":"web-root.e8","reconnect-delay":0,"discard":"unmap"}
+            -blockdev {"driver":"qcow2","node-name":"hidden0","file":{"driver":"file","filename":"/var/lib/belay/legs/web/root.hidden.e8.qcow2"},"backing":"parent0"}
+            -blockdev {"driver":"qcow2","node-name":"active0","file":{"driver":"file","filename":"/var/lib/belay/legs/web/root.active.e8.qcow2"},"backing":"hidden0"}
+            -blockdev {"driver":"replication","node-name":"childs0","mode":"secondary","top-id":"vd0","file":"active0"}
+            -blockdev {"driver":"quorum","node-name":"colo0","vote-threshold":1,"read-pattern":"fifo","children":["childs0"]}
+            -blockdev {"driver":"raw","node-name":"vd0","discard":"unmap","file":"colo0"}
+            -device virtio-blk-pci,id=vblk0,drive=vd0,addr=0x8,werror=stop,rerror=stop
+            -chardev socket,id=red0-0,host=10.0.0.2,port=0,server=on,wait=off
+            -chardev socket,id=red1-0,host=10.0.0.2,port=0,server=on,wait=off
+            -object filter-redirector,id=f1-0,netdev=hn0,queue=tx,vnet_hdr_support=on,indev=red0-0
+            -object filter-redirector,id=f2-0,netdev=hn0,queue=rx,vnet_hdr_support=on,outdev=red1-0
+            -object filter-rewriter,id=rew0-0,netdev=hn0,queue=all,vnet_hdr_support=on
+            -incoming defer
+            """;
+
+    @Test
+    void secondaryHasSameGuestDevicesAsStandaloneVm() throws IOException {
+        var settings = settings(Path.of("/run/belay"), Path.of("/var/lib/belay"));
+        var manifest =
+                Manifest.starting(SECONDARY_RUN_RIGHT, spec(ROOT_DISK), List.of("bly0.0"), List.of())
+                        .withNbdPort(4711);
+        var files = ReplicaFiles.of(settings.runDir(), SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch());
+        var args = PairCommand.secondaryArgs(settings, "pc-i440fx-11.1", manifest, files);
+        assertThat(String.join(" ", args).replace(" -", "\n-") + "\n").isEqualTo(EXPECTED_SECONDARY_COMMAND);
+        var standaloneArgs =
+                QemuCommand.qemuArgs(
+                        settings,
+                        "pc-i440fx-11.1",
+                        SECONDARY_RUN_RIGHT,
+                        spec(ROOT_DISK),
+                        files,
+                        List.of("bly0.0"),
+                        4711);
+        assertThat(devices(args)).isEqualTo(devices(standaloneArgs)).isNotEmpty();
+    }
+
+    private static List<String> devices(List<String> args) {
+        return args.stream().filter(arg -> arg.contains(",addr=")).toList();
+    }
+
+    @Test
+    void primaryWriteMustSucceedOnBothCopies() {
+        JsonNode quorum =
+                PairCommand.quorumNode(
+                        0, SECONDARY_RUN_RIGHT.epoch(), PairCommand.replicationNodeName(0, SECONDARY_RUN_RIGHT.epoch()));
+        assertThat(quorum.path("vote-threshold").asInt()).isEqualTo(2);
+        assertThat(quorum.path("children").toString()).isEqualTo("[\"own0.e8\",\"rep0.e8\"]");
+    }
+
+    @Test
+    void placeholderBlockNodeFailsAllReadsAndWrites() {
+        var nodes = PairCommand.placeholderNodes(0, SECONDARY_RUN_RIGHT.epoch(), 1024).toString();
+        for (var iotype : List.of("read", "write", "write-zeroes", "discard")) {
+            assertThat(nodes).contains("{\"event\":\"none\",\"iotype\":\"%s\"}".formatted(iotype));
+        }
+    }
+
+    @Test
+    void pairStateIsPersisted() throws IOException {
+        var files = ReplicaFiles.of(dir, SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch());
+        var address = new PairAddress("10.0.0.2", 1, 2, List.of(new PairAddress.NicPorts(3, 4)));
+        var state = new PairState(PairState.Stage.PREPARED, PRIMARY_RUN_RIGHT, address);
+        assertThat(PairState.read(files)).isEmpty();
+        state.write(files);
+        assertThat(PairState.read(files)).contains(state);
+        PairState.delete(files);
+        assertThat(PairState.read(files)).isEmpty();
+    }
+
+    @Test
+    void parsesPortFromChardevDescription() {
+        assertThat(ColoSecondary.parsePort("disconnected:tcp:127.0.0.1:4711,server=on")).isEqualTo(4711);
+        assertThat(ColoSecondary.parsePort("disconnected:tcp:[fd00::1]:4711,server=on")).isEqualTo(4711);
+        assertThatThrownBy(() -> ColoSecondary.parsePort(""))
+                .isInstanceOf(HypervisorException.class)
+                .hasMessageContaining("NIC filter's port");
+    }
+
+    @Test
+    void lockstepRequiresMirroredDisksWithImageOrSize() {
+        var sharedDisk = new DiskSpec("root", DiskKind.SHARED, Optional.of("/s/root.raw"), "raw", 0);
+        assertThat(SpecCheck.validate(spec(sharedDisk)))
+                .singleElement()
+                .asString()
+                .contains("'root' is SHARED")
+                .contains("MIRRORED");
+        assertThat(SpecCheck.validate(spec(ROOT_DISK))).isEmpty();
+        var diskWithoutImageOrSize = new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 0);
+        assertThat(SpecCheck.validate(spec(diskWithoutImageOrSize)))
+                .singleElement()
+                .asString()
+                .contains("an image or a size");
+    }
+
+    private static void simulateFirstStart(DiskCopyFiles diskCopies, VmSpec spec) throws IOException {
+        diskCopies.prepareForStart(spec, SECONDARY_RUN_RIGHT.epoch(), DiskHistory.NONE);
+        diskCopies.markInUse(spec.name());
+    }
+
+    @Test
+    void diskCopyIsCreatedOnceAndPreserved() throws IOException {
+        var diskCopies = new DiskCopyFiles(settings(dir, dir));
+        simulateFirstStart(diskCopies, spec(ROOT_DISK));
+        var diskFile = dir.resolve("legs/web/root.raw");
+        assertThat(diskFile).hasSize(1024 * 1024);
+        var pattern = "guest data 012345678".repeat(60_000).getBytes(StandardCharsets.US_ASCII);
+        var content = Arrays.copyOf(pattern, 1024 * 1024);
+        Files.write(diskFile, content);
+        diskCopies.prepareForStart(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN);
+        assertThat(diskFile).hasBinaryContent(content);
+        diskCopies.removeStaleOverlays();
+        assertThat(diskFile).exists();
+    }
+
+    @Test
+    void startFailsWhenUnmergedOverlayIsMissing() throws IOException {
+        var diskCopies = new DiskCopyFiles(settings(dir, dir));
+        simulateFirstStart(diskCopies, spec(ROOT_DISK));
+        diskCopies.markOverlaid(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of("root"));
+        assertThatThrownBy(() -> diskCopies.prepareForStart(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN))
+                .isInstanceOf(HypervisorException.class)
+                .hasMessageContaining("root.active.e8.qcow2")
+                .hasMessageContaining("Restore the file");
+    }
+
+    @Test
+    void unmergedOverlaysAreNotDiscarded() throws IOException {
+        var diskCopies = new DiskCopyFiles(settings(dir, dir));
+        simulateFirstStart(diskCopies, spec(ROOT_DISK));
+        var activeOverlay = diskCopies.paths().activeOverlay(SECONDARY_RUN_RIGHT.vm(), ROOT_DISK, SECONDARY_RUN_RIGHT.epoch());
+        Files.createFile(activeOverlay);
+        diskCopies.markOverlaid(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of("root"));
+        diskCopies.discardOverlays(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch());
+        diskCopies.removeStaleOverlays();
+        assertThat(activeOverlay).exists();
+        diskCopies.markMerged(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), ROOT_DISK);
+        diskCopies.discardOverlays(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch());
+        assertThat(activeOverlay).doesNotExist();
+        diskCopies.prepareForStart(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN);
+    }
+
+    @Test
+    void mergeStateIsTrackedPerDisk() throws IOException {
+        var dataDisk = new DiskSpec("data", DiskKind.MIRRORED, Optional.empty(), "raw", 1);
+        var diskCopies = new DiskCopyFiles(settings(dir, dir));
+        simulateFirstStart(diskCopies, spec(ROOT_DISK, dataDisk));
+        var vm = SECONDARY_RUN_RIGHT.vm();
+        var epoch = SECONDARY_RUN_RIGHT.epoch();
+        assertThat(diskCopies.markOverlaid(vm, epoch, List.of("root", "data")))
+                .containsExactlyInAnyOrder("root", "data");
+        diskCopies.markMerged(vm, epoch, dataDisk);
+        // A restarted node repeats the takeover.
+        var afterRestart = new DiskCopyFiles(settings(dir, dir));
+        assertThat(afterRestart.markOverlaid(vm, epoch, List.of("root"))).containsExactly("root");
+        assertThat(afterRestart.markOverlaid(vm, epoch, List.of())).containsExactly("root");
+        // Only the root disk's overlays are required, because the data disk's overlays have already
+        // been merged.
+        assertThatThrownBy(() -> afterRestart.prepareForStart(spec(ROOT_DISK, dataDisk), epoch, DiskHistory.HAS_RUN))
+                .hasMessageContaining("root.active");
+    }
+
+    @Test
+    void markSyncedKeepsOverlaidMarker() throws IOException {
+        var diskCopies = new DiskCopyFiles(settings(dir, dir));
+        simulateFirstStart(diskCopies, spec(ROOT_DISK));
+        diskCopies.markOverlaid(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of("root"));
+        diskCopies.markSynced(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch());
+        assertThat(diskCopies.markOverlaid(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of()))
+                .containsExactly("root");
+    }
+
+    @Test
+    void overlayCleanupSkipsUnknownAndUnreadableDirectories() throws IOException {
+        var diskCopies = new DiskCopyFiles(settings(dir, dir));
+        simulateFirstStart(diskCopies, spec(ROOT_DISK));
+        var staleOverlay = Files.createFile(dir.resolve("legs/web/root.active.e7.qcow2"));
+        var unknownDirectory = Files.createDirectories(dir.resolve("legs/web.bak"));
+        var unknownOverlay = Files.createFile(unknownDirectory.resolve("root.active.e7.qcow2"));
+        Files.createDirectories(dir.resolve("legs/lost+found"));
+        var corruptDirectory = Files.createDirectories(dir.resolve("legs/db"));
+        Files.writeString(corruptDirectory.resolve("mark.json"), "{");
+        var possiblyNeededOverlay = Files.createFile(corruptDirectory.resolve("root.active.e7.qcow2"));
+        diskCopies.removeStaleOverlays();
+        assertThat(staleOverlay).doesNotExist();
+        assertThat(unknownOverlay).exists();
+        assertThat(possiblyNeededOverlay).exists();
+    }
+
+    @Test
+    void migrationUriEnclosesIpv6AddressInBrackets() {
+        assertThat(PairCommand.migrationUri("fd00::1", 4711)).isEqualTo("tcp:[fd00::1]:4711");
+        assertThat(PairCommand.migrationUri("10.0.0.2", 0)).isEqualTo("tcp:10.0.0.2:0");
+    }
+
+    @Test
+    void diskCountsAsMergedWhenNoOverlayBlockNodeRemains() {
+        var mergedNodes = Map.of("childs0", Map.of("file", "parent0"));
+        var unmergedNodes = Map.of("childs0", Map.of("file", "#block1", "secondary", "parent0"));
+        assertThat(PairQmp.areOverlaysMerged(mergedNodes, 0)).isTrue();
+        assertThat(PairQmp.areOverlaysMerged(Map.of(), 0)).isTrue();
+        assertThat(PairQmp.areOverlaysMerged(unmergedNodes, 0)).isFalse();
+    }
+}

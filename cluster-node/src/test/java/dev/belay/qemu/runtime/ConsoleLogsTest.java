@@ -1,0 +1,83 @@
+package dev.belay.qemu.runtime;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.model.Epoch;
+import dev.belay.model.VmName;
+import dev.belay.replica.ConsoleLog;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ConsoleLogsTest {
+    private static final VmName WEB = new VmName("web");
+
+    @TempDir
+    @SuppressWarnings("NullAway.Init")
+    private Path dir;
+
+    private ReplicaFiles writeLog(VmName vm, int epoch, String text) throws IOException {
+        var files = ReplicaFiles.of(dir, vm, new Epoch(epoch));
+        Files.createDirectories(files.dir());
+        Files.writeString(files.serialLog(), text);
+        return files;
+    }
+
+    private Optional<String> latestLog(VmName vm) throws IOException {
+        return ConsoleLogs.readLatest(dir, vm).map(ConsoleLog::text);
+    }
+
+    @Test
+    void readsNewestLogThatIsNotEmpty() throws IOException {
+        assertThat(latestLog(WEB)).isEmpty();
+        writeLog(WEB, 9, "the first\n");
+        writeLog(WEB, 10, "the second\n");
+        writeLog(WEB, 11, "");
+
+        assertThat(latestLog(WEB)).hasValue("the second\n");
+        assertThat(latestLog(new VmName("web-2"))).isEmpty();
+    }
+
+    @Test
+    void keepsLastLogAfterReplicaIsDeleted() throws IOException {
+        writeLog(WEB, 1, "old\n").delete();
+        writeLog(WEB, 2, "kernel panic\n").delete();
+        writeLog(WEB, 3, "").delete();
+
+        assertThat(ConsoleLogs.readLatest(dir, WEB))
+                .hasValue(new ConsoleLog(new Epoch(2), "kernel panic\n"));
+        assertThat(ReplicaFiles.listAll(dir)).isEmpty();
+        try (var savedLogs = Files.list(dir.resolve("consoles"))) {
+            assertThat(savedLogs)
+                    .singleElement()
+                    .satisfies(file ->
+                            assertThat(Files.getPosixFilePermissions(file))
+                                    .isEqualTo(PosixFilePermissions.fromString("rw-------")));
+        }
+    }
+
+    @Test
+    void limitsSizeAndNumberOfSavedLogs() throws IOException {
+        writeLog(WEB, 1, "x".repeat(ConsoleLog.MAX_BYTES) + "the end").delete();
+        assertThat(latestLog(WEB).orElseThrow()).hasSize(ConsoleLog.MAX_BYTES).endsWith("xthe end");
+
+        for (int i = 0; i < 70; i++) {
+            writeLog(new VmName("vm-" + i), 1, "hello\n").delete();
+        }
+        try (var savedLogs = Files.list(dir.resolve("consoles"))) {
+            assertThat(savedLogs).hasSize(64);
+        }
+    }
+
+    @Test
+    void includesRotatedLog() throws IOException {
+        var files = writeLog(WEB, 1, "and after\n");
+        Files.writeString(ReplicaLogRotator.rotatedFile(files.serialLog()), "before ");
+
+        assertThat(latestLog(WEB)).hasValue("before and after\n");
+    }
+}

@@ -1,0 +1,104 @@
+package dev.belay.qemu.watchdog;
+
+import dev.belay.qemu.runtime.Manifest;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.belay.model.Epoch;
+import dev.belay.model.Incarnation;
+import dev.belay.model.RunRight;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.os.BootClock;
+import dev.belay.os.Await;
+import dev.belay.qemu.QemuHypervisor;
+import dev.belay.qemu.host.TestSettings;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.Channels;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * A restarted node must forward lease grants to the watchdogs of running VMs before it has
+ * reattached to those VMs.
+ */
+@Timeout(120)
+class DiscoveredWatchdogsTest {
+    private static final RunRight RUN_RIGHT =
+            new RunRight(
+                    new VmName("web"), new Epoch(9), new ServerName("alpha"), new Incarnation(4));
+
+    private static Manifest startingManifest() throws IOException {
+        return Manifest.starting(RUN_RIGHT, VmSpec.of(RUN_RIGHT.vm(), 64), List.of(), List.of());
+    }
+
+    @Test
+    void forwardsGrantOnlyIfIncarnationMatches(@TempDir Path dir) throws IOException {
+        var files = new ReplicaFiles(dir, RUN_RIGHT.vm(), RUN_RIGHT.epoch());
+        startingManifest().toRunning().write(files.manifest());
+        try (var watchdog = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+            watchdog.bind(UnixDomainSocketAddress.of(files.watchdogSocket(ReplicaFiles.Role.STORAGE)));
+            var watchdogs = DiscoveredWatchdogs.of(files).orElseThrow();
+
+            watchdogs.extend(new Incarnation(5), 2000);
+            watchdogs.extend(RUN_RIGHT.incarnation(), 1000);
+
+            assertThat(firstCommand(watchdog)).isEqualTo("extend 1000");
+        }
+    }
+
+    /**
+     * The manifest lists no process to reattach to, so only {@link DiscoveredWatchdogs} can have
+     * sent the grant.
+     */
+    @Test
+    void restartedNodeSendsGrantBeforeReattaching(@TempDir Path dir) throws IOException {
+        var settings = TestSettings.in(dir).build();
+        var files = ReplicaFiles.of(settings.runDir(), RUN_RIGHT.vm(), RUN_RIGHT.epoch());
+        Files.createDirectories(files.dir());
+        startingManifest().toRunning().write(files.manifest());
+        long deadline = BootClock.nanos() + TimeUnit.HOURS.toNanos(1);
+        try (var hypervisor = new QemuHypervisor(settings);
+                var watchdog = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+            watchdog.bind(UnixDomainSocketAddress.of(files.watchdogSocket(ReplicaFiles.Role.STORAGE)));
+            var replicas = hypervisor.asHypervisor().replicas();
+
+            replicas.extendDeadline(RUN_RIGHT.incarnation(), deadline);
+            Await.result(replicas.reattach());
+
+            assertThat(firstCommand(watchdog)).isEqualTo("extend " + deadline);
+        }
+    }
+
+    private static String firstCommand(ServerSocketChannel watchdog) throws IOException {
+        try (var commands = new BufferedReader(Channels.newReader(watchdog.accept(), US_ASCII))) {
+            return commands.readLine();
+        }
+    }
+
+    @Test
+    void ignoresUnfinishedStartAndTruncatedManifest(@TempDir Path dir) throws IOException {
+        var files = new ReplicaFiles(dir, RUN_RIGHT.vm(), RUN_RIGHT.epoch());
+        assertThat(DiscoveredWatchdogs.of(files)).isEmpty();
+        startingManifest().write(files.manifest());
+        assertThat(DiscoveredWatchdogs.of(files)).isEmpty();
+
+        startingManifest().toRunning().write(files.manifest());
+        var manifestJson = Files.readString(files.manifest()).strip();
+        for (int length = 0; length < manifestJson.length(); length++) {
+            Files.writeString(files.manifest(), manifestJson.substring(0, length));
+            assertThat(DiscoveredWatchdogs.of(files)).isEmpty();
+        }
+    }
+}

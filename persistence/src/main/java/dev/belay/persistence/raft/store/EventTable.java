@@ -1,0 +1,170 @@
+package dev.belay.persistence.raft.store;
+
+import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.HistoryEntry;
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.codec.StoredEvent;
+import dev.belay.persistence.raft.codec.WireReader;
+import dev.belay.persistence.raft.codec.WireWriter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** Stores the journal's events, indexed by entity and by global order. */
+final class EventTable {
+    private static final String NEWEST_OFFSET_KEY = "newest-offset";
+
+    private static final int MAX_ID_LENGTH = 1000;
+
+    private final JournalStore store;
+
+    EventTable(JournalStore store) {
+        this.store = store;
+    }
+
+    private record Entity(long highestSequenceNr, long deletedTo) {
+        static Entity of(byte @Nullable [] bytes) {
+            if (bytes == null) {
+                return new Entity(0, 0);
+            }
+            var in = new WireReader(bytes);
+            return new Entity(in.i64(), in.i64());
+        }
+
+        byte[] toBytes() {
+            return new WireWriter().i64(highestSequenceNr).i64(deletedTo).toBytes();
+        }
+    }
+
+    private Entity entity(String persistenceId) {
+        return Entity.of(store.map(Table.ENTITIES).get(persistenceId));
+    }
+
+    long highestSequenceNr(String persistenceId) {
+        return entity(persistenceId).highestSequenceNr();
+    }
+
+    long newestOffset() {
+        return store.counter(NEWEST_OFFSET_KEY);
+    }
+
+    /** Returns the rejection if the events cannot be stored. */
+    Optional<JournalReply> validate(Command.Append append) {
+        var id = append.persistenceId();
+        if (append.events().isEmpty() || id.indexOf('\0') >= 0 || id.length() > MAX_ID_LENGTH) {
+            return Optional.of(
+                    new JournalReply.Malformed(
+                            "Expected events, and an id without NUL of up to "
+                                    + MAX_ID_LENGTH
+                                    + " characters"));
+        }
+        long previousSequenceNr = 0;
+        for (var event : append.events()) {
+            if (event.sequenceNr() <= previousSequenceNr) {
+                return Optional.of(new JournalReply.Malformed("Expected rising sequence numbers from 1"));
+            }
+            previousSequenceNr = event.sequenceNr();
+        }
+        // Gaps are allowed, because Pekko skips the sequence number of a rejected event. A stale
+        // writer is still detected: it has missed some events, so its next number is too low.
+        long highestSequenceNr = highestSequenceNr(append.persistenceId());
+        return append.events().getFirst().sequenceNr() <= highestSequenceNr
+                ? Optional.of(new JournalReply.Conflict(highestSequenceNr))
+                : Optional.empty();
+    }
+
+    void append(Command.Append append) {
+        var events = store.map(Table.EVENTS);
+        var order = store.map(Table.ORDER);
+        long offset = newestOffset();
+        for (var event : append.events()) {
+            var key = Table.key(append.persistenceId(), event.sequenceNr());
+            if (append.inHistory()) {
+                offset++;
+                order.put(
+                        Table.key(offset),
+                        new WireWriter()
+                                .text(append.persistenceId())
+                                .i64(event.sequenceNr())
+                                .toBytes());
+            }
+            events.put(
+                    key,
+                    new WireWriter()
+                            .i64(append.inHistory() ? offset : 0)
+                            .remainingBytes(event.bytes())
+                            .toBytes());
+        }
+        store.setCounter(NEWEST_OFFSET_KEY, offset);
+        var deletedTo = entity(append.persistenceId()).deletedTo();
+        var entity = new Entity(append.events().getLast().sequenceNr(), deletedTo);
+        store.map(Table.ENTITIES).put(append.persistenceId(), entity.toBytes());
+    }
+
+    void deleteTo(String persistenceId, long sequenceNr) {
+        var entity = entity(persistenceId);
+        long to = Math.min(sequenceNr, entity.highestSequenceNr());
+        if (to <= entity.deletedTo()) {
+            return;
+        }
+        var events = store.map(Table.EVENTS);
+        var lastKey = Table.key(persistenceId, to);
+        var key = events.ceilingKey(Table.key(persistenceId, 0));
+        while (key != null && key.compareTo(lastKey) <= 0) {
+            var removedRow = events.remove(key);
+            long offset = removedRow == null ? 0 : new WireReader(removedRow).i64();
+            if (offset > 0) {
+                store.map(Table.ORDER).remove(Table.key(offset));
+            }
+            key = events.higherKey(key);
+        }
+        store.map(Table.ENTITIES).put(persistenceId, new Entity(entity.highestSequenceNr(), to).toBytes());
+    }
+
+    List<StoredEvent> read(Query.Events query) {
+        var results = new ArrayList<StoredEvent>();
+        if (query.from() > query.to() || query.to() < 0 || query.maxEvents() <= 0) {
+            return results;
+        }
+        var events = store.map(Table.EVENTS);
+        var lastKey = Table.key(query.persistenceId(), query.to());
+        var cursor = events.cursor(Table.key(query.persistenceId(), Math.max(0, query.from())));
+        int totalBytes = 0;
+        while (results.size() < query.maxEvents() && totalBytes < query.maxBytes() && cursor.hasNext()) {
+            var key = cursor.next();
+            if (key.compareTo(lastKey) > 0) {
+                break;
+            }
+            var event = decodeEvent(key, cursor.getValue());
+            results.add(event);
+            totalBytes += event.bytes().length;
+        }
+        return results;
+    }
+
+    private static StoredEvent decodeEvent(String key, byte[] row) {
+        var in = new WireReader(row);
+        in.i64();
+        return new StoredEvent(Table.sequenceNr(key), in.remainingBytes());
+    }
+
+    List<HistoryEntry> history(Query.History query) {
+        var results = new ArrayList<HistoryEntry>();
+        var cursor = store.map(Table.ORDER).cursor(Table.key(Math.max(0, query.from())));
+        int totalBytes = 0;
+        while (results.size() < query.maxEvents() && totalBytes < query.maxBytes() && cursor.hasNext()) {
+            long offset = Table.parseKey(cursor.next());
+            var in = new WireReader(cursor.getValue());
+            var persistenceId = in.text();
+            var key = Table.key(persistenceId, in.i64());
+            var row = store.map(Table.EVENTS).get(key);
+            if (row != null) {
+                var event = decodeEvent(key, row);
+                results.add(new HistoryEntry(offset, persistenceId, event));
+                totalBytes += event.bytes().length;
+            }
+        }
+        return results;
+    }
+}

@@ -1,0 +1,157 @@
+package dev.belay.persistence.raft.store;
+
+import dev.belay.persistence.raft.codec.Command;
+import dev.belay.persistence.raft.codec.CommandCodec;
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.codec.QueryCodec;
+import dev.belay.persistence.raft.codec.WireReader.MalformedException;
+import java.util.Collection;
+
+/**
+ * Applies commands to a {@link JournalStore} and evaluates queries against it. The logic is
+ * deterministic, with no clocks or randomness, so all voters reach the same state.
+ */
+public final class JournalLogic {
+    private final EventTable events;
+    private final SnapshotTable snapshots;
+    private final ServerTable servers;
+    private final FormationTable formation;
+    private final VoterTable voterTable;
+    private final RequestTable requests;
+    private final VersionTable versionTable;
+
+    /**
+     * Creates the logic for a store.
+     * @param configuredVoters the voter names to use until {@link #setVoters} records a membership
+     */
+    public JournalLogic(JournalStore store, Collection<String> configuredVoters) {
+        events = new EventTable(store);
+        snapshots = new SnapshotTable(store);
+        servers = new ServerTable(store);
+        voterTable = new VoterTable(store);
+        formation =
+                new FormationTable(
+                        store,
+                        () ->
+                                voterTable.voters()
+                                        .<Collection<String>>map(
+                                                ids -> ids.stream().map(VoterIds::nodeName).toList())
+                                        .orElse(configuredVoters));
+        requests = new RequestTable(store);
+        versionTable = new VersionTable(store);
+    }
+
+    /**
+     * Applies the entry at the given Raft index, and returns the encoded reply.
+     * @throws UnknownCommandException if this build cannot decode the command; the store is then
+     * unchanged
+     */
+    public byte[] apply(long index, byte[] command) {
+        CommandCodec.Request request;
+        try {
+            request = CommandCodec.decode(command);
+        } catch (MalformedException e) {
+            throw new UnknownCommandException(String.valueOf(e.getMessage()));
+        }
+        var cachedReply = requests.findReply(request.id());
+        if (cachedReply.isPresent()) {
+            return cachedReply.get();
+        }
+        var reply = ReplyCodec.encode(apply(request.command()));
+        requests.put(index, request.id(), reply);
+        return reply;
+    }
+
+    private JournalReply apply(Command command) {
+        return switch (command) {
+            case Command.Append append -> append(append);
+            case Command.DeleteTo(var id, var sequenceNr) -> {
+                events.deleteTo(id, sequenceNr);
+                yield new JournalReply.Done();
+            }
+            case Command.SaveSnapshot save -> snapshots.save(save);
+            case Command.DeleteSnapshots delete -> {
+                snapshots.delete(delete);
+                yield new JournalReply.Done();
+            }
+            case Command.RecordBoot(var node, var runId) -> {
+                formation.recordBoot(node, runId);
+                yield new JournalReply.Done();
+            }
+            case Command.FoundCluster(var node, var runId, var requireAllVoters) -> formation.requestFounding(node, runId, requireAllVoters);
+            case Command.RecordJoin(var node, var runId) -> {
+                formation.recordJoin(node, runId);
+                yield new JournalReply.Done();
+            }
+            case Command.RegisterVoter(var voter) -> {
+                voterTable.register(voter);
+                yield new JournalReply.Done();
+            }
+            case Command.ReadmitVoter(var voter) -> {
+                voterTable.readmit(voter);
+                yield new JournalReply.Done();
+            }
+            case Command.UpgradeVersion(var version) -> versionTable.upgrade(version);
+        };
+    }
+
+    private JournalReply append(Command.Append append) {
+        var refusal = events.validate(append);
+        if (refusal.isPresent()) {
+            return refusal.get();
+        }
+        return switch (servers.check(append.guards())) {
+            case ServerTable.Outcome.Refused(var reason) -> new JournalReply.GuardRefused(reason);
+            case ServerTable.Outcome.Accepted accepted -> {
+                servers.put(accepted);
+                events.append(append);
+                yield new JournalReply.Done();
+            }
+        };
+    }
+
+    /**
+     * Records the voters that are listed in a Raft configuration entry. Used only with dynamic
+     * membership.
+     */
+    public void setVoters(Collection<String> ids) {
+        voterTable.setVoters(ids);
+    }
+
+    public byte[] query(byte[] bytes) {
+        JournalReply reply;
+        try {
+            reply = query(QueryCodec.decode(bytes));
+        } catch (MalformedException e) {
+            reply = new JournalReply.Malformed(String.valueOf(e.getMessage()));
+        }
+        return ReplyCodec.encode(reply);
+    }
+
+    public JournalReply query(Query query) {
+        return switch (query) {
+            case Query.Events read -> new JournalReply.Events(events.read(read));
+            case Query.HighestSequenceNr(var id) -> new JournalReply.HighestSequenceNr(events.highestSequenceNr(id));
+            case Query.LoadSnapshot load -> snapshots.load(load);
+            case Query.RenewLease(var server, var incarnation) ->
+                    new JournalReply.Lease(servers.renew(server, incarnation));
+            case Query.History history -> new JournalReply.History(events.history(history));
+            case Query.VoterRegistration(var voter) -> new JournalReply.VoterRegistration(voterTable.registration(voter));
+            case Query.Status() ->
+                    new JournalReply.Status(
+                            events.newestOffset(), formation.generation(), versionTable.version());
+        };
+    }
+
+    public long newestOffset() {
+        return events.newestOffset();
+    }
+
+    public int version() {
+        return versionTable.version();
+    }
+
+    public long generation() {
+        return formation.generation();
+    }
+}

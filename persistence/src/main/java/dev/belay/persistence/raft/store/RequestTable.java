@@ -1,0 +1,38 @@
+package dev.belay.persistence.raft.store;
+
+import dev.belay.persistence.raft.codec.WireReader;
+import dev.belay.persistence.raft.codec.WireWriter;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * Stores the replies to recent requests, so that a retry gets the result of the first attempt
+ * (safety.md 4). Rejections are stored too, so that a delayed duplicate of a rejected request
+ * cannot succeed.
+ */
+final class RequestTable {
+    private static final int MAX_REQUESTS = 4096;
+
+    private final JournalStore store;
+
+    RequestTable(JournalStore store) {
+        this.store = store;
+    }
+
+    Optional<byte[]> findReply(UUID requestId) {
+        return Optional.ofNullable(store.map(Table.REQUESTS).get(requestId.toString()));
+    }
+
+    void put(long index, UUID requestId, byte[] reply) {
+        var requests = store.map(Table.REQUESTS);
+        var order = store.map(Table.REQUEST_ORDER);
+        requests.put(requestId.toString(), reply);
+        order.put(Table.key(index), new WireWriter().uuid(requestId).toBytes());
+        if (order.sizeAsLong() > MAX_REQUESTS) {
+            var oldest = order.remove(order.firstKey());
+            if (oldest != null) {
+                requests.remove(new WireReader(oldest).uuid().toString());
+            }
+        }
+    }
+}

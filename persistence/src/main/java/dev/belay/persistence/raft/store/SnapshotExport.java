@@ -1,0 +1,129 @@
+package dev.belay.persistence.raft.store;
+
+import dev.belay.os.TimeMark;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.storage.FileInfo;
+import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
+import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
+import org.apache.ratis.util.MD5FileUtil;
+import org.h2.mvstore.MVStoreException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Writes Raft snapshot files, one at a time, on a dedicated thread. */
+public final class SnapshotExport implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(SnapshotExport.class);
+
+    private static final String PARTIAL_SUFFIX = ".part";
+    private static final Duration RETRY_DELAY_NANOS = Duration.ofSeconds(30);
+
+    private final SimpleStateMachineStorage snapshots;
+    private final ExecutorService worker =
+            Executors.newSingleThreadExecutor(
+                    Thread.ofPlatform().name("journal-snapshot").daemon().factory());
+    private final Consumer<MVStoreException> onCorruption;
+    private boolean running;
+    private TimeMark nextAttemptNanos = TimeMark.now();
+    private @Nullable SingleFileSnapshotInfo finishedSnapshot;
+
+    public SnapshotExport(SimpleStateMachineStorage snapshots, Consumer<MVStoreException> onCorruption) {
+        this.snapshots = snapshots;
+        this.onCorruption = onCorruption;
+    }
+
+    public synchronized boolean isIdle() {
+        return !running && nextAttemptNanos.hasPassed();
+    }
+
+    /** Starts writing a snapshot of the view, and closes the view afterward. */
+    public synchronized void start(JournalStore.View view, TermIndex termIndex) {
+        running = true;
+        worker.execute(() -> run(view, termIndex));
+    }
+
+    /** Registers a snapshot that has completed since the last call, and returns its Raft index. */
+    public synchronized Optional<Long> takeFinished() {
+        var info = finishedSnapshot;
+        finishedSnapshot = null;
+        // Installing a snapshot from the leader replaces the directory, which deletes this file.
+        if (info == null || !Files.exists(info.getFile().getPath())) {
+            return Optional.empty();
+        }
+        snapshots.updateLatestSnapshot(info);
+        return Optional.of(info.getIndex());
+    }
+
+    private void run(JournalStore.View view, TermIndex termIndex) {
+        Optional<SingleFileSnapshotInfo> snapshot = Optional.empty();
+        try (view) {
+            snapshot = Optional.of(write(view, termIndex));
+        } catch (MVStoreException e) {
+            onCorruption.accept(e);
+        } catch (IOException | RuntimeException e) {
+            LOG.warn("Snapshot at {} failed; keeping the Raft log", termIndex, e);
+        }
+        synchronized (this) {
+            finishedSnapshot = snapshot.orElse(null);
+            running = false;
+            // Back off after a failure, because retrying after every entry is pointless on a full
+            // disk.
+            nextAttemptNanos = TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY_NANOS);
+        }
+    }
+
+    private SingleFileSnapshotInfo write(JournalStore.View view, TermIndex termIndex) throws IOException {
+        var target = snapshots.getSnapshotFile(termIndex.getTerm(), termIndex.getIndex());
+        var partialFile = Path.of(target.getPath() + PARTIAL_SUFFIX);
+        deletePartialFiles(partialFile.resolveSibling("."));
+        try {
+            SnapshotFile.write(view, partialFile);
+            // Write the checksum before renaming the file. Otherwise a crash could leave a snapshot
+            // without a checksum, which Ratis would use unverified.
+            var digest = MD5FileUtil.computeMd5ForFile(partialFile.toFile());
+            MD5FileUtil.saveMD5File(target, digest);
+            Files.move(
+                    partialFile,
+                    target.toPath(),
+                    StandardCopyOption.ATOMIC_MOVE,
+                    StandardCopyOption.REPLACE_EXISTING);
+            return new SingleFileSnapshotInfo(new FileInfo(target.toPath(), digest), termIndex);
+        } catch (IOException | RuntimeException e) {
+            // Free the space, because the disk may be full.
+            Files.deleteIfExists(partialFile);
+            throw e;
+        }
+    }
+
+    /** Deletes partial files left by crashes. Only this class writes such files. */
+    private static void deletePartialFiles(Path directory) throws IOException {
+        try (var partialFiles = Files.newDirectoryStream(directory, "*" + PARTIAL_SUFFIX)) {
+            for (var partialFile : partialFiles) {
+                Files.delete(partialFile);
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        worker.shutdown();
+        try {
+            if (!worker.awaitTermination(30, TimeUnit.SECONDS)) {
+                worker.shutdownNow();
+            }
+        } catch (InterruptedException e) {
+            worker.shutdownNow();
+            Thread.currentThread().interrupt();
+        }
+    }
+}

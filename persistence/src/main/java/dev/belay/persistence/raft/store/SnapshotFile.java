@@ -1,0 +1,90 @@
+package dev.belay.persistence.raft.store;
+
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+
+/**
+ * Reads and writes a Raft snapshot, which holds an entire {@link JournalStore} in one flat file. A
+ * voter installs a snapshot if it has fallen too far behind.
+ *
+ * <p>The file starts with a magic number and the table count. Each table consists of its name, its
+ * rows and a 0 byte. Each row consists of a 1 byte, the key and the value. A separate MD5 file
+ * detects corruption.
+ */
+public final class SnapshotFile {
+    private static final int MAGIC = 0x424a5331; // "BJS1"
+    private static final int ROWS_PER_COMMIT = 1000;
+
+    private SnapshotFile() {}
+
+    public static void write(JournalStore.View view, Path target) throws IOException {
+        var file = new FileOutputStream(target.toFile());
+        try (var out = new DataOutputStream(new BufferedOutputStream(file, 1 << 16))) {
+            out.writeInt(MAGIC);
+            out.writeInt(Table.values().length);
+            for (var table : Table.values()) {
+                out.writeUTF(table.mapName());
+                var rows = view.entries(table);
+                while (rows.hasNext()) {
+                    var row = rows.next();
+                    out.writeBoolean(true);
+                    out.writeUTF(row.getKey());
+                    out.writeInt(row.getValue().length);
+                    out.write(row.getValue());
+                }
+                out.writeBoolean(false);
+            }
+            out.flush();
+            file.getFD().sync();
+        }
+    }
+
+    /** Atomically replaces the store with the contents of a snapshot file. */
+    public static void restore(Path snapshot, Path store) throws IOException {
+        var newStore = store.resolveSibling(store.getFileName() + ".new");
+        Files.deleteIfExists(newStore);
+        try (var in =
+                        new DataInputStream(
+                                new BufferedInputStream(Files.newInputStream(snapshot), 1 << 16));
+                var target = JournalStore.open(newStore)) {
+            read(in, target);
+            target.sync();
+        }
+        Files.move(
+                newStore, store, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+    }
+
+    private static void read(DataInputStream in, JournalStore target) throws IOException {
+        int magic = in.readInt();
+        if (magic != MAGIC) {
+            throw new IOException("Not a cluster log snapshot: the file starts with " + magic);
+        }
+        for (int tables = in.readInt(); tables > 0; tables--) {
+            var table = findTable(in.readUTF());
+            for (int rows = 1; in.readBoolean(); rows++) {
+                var key = in.readUTF();
+                var value = in.readNBytes(in.readInt());
+                target.map(table).put(key, value);
+                if (rows % ROWS_PER_COMMIT == 0) {
+                    target.commit();
+                }
+            }
+        }
+    }
+
+    private static Table findTable(String mapName) throws IOException {
+        for (var table : Table.values()) {
+            if (table.mapName().equals(mapName)) {
+                return table;
+            }
+        }
+        throw new IOException("This version of Belay does not support table '" + mapName + "'");
+    }
+}

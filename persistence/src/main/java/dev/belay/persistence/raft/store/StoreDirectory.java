@@ -1,0 +1,99 @@
+package dev.belay.persistence.raft.store;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.Optional;
+import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
+import org.apache.ratis.util.MD5FileUtil;
+import org.h2.mvstore.MVStoreException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Opens a voter's {@link JournalStore} and decides whether the existing file can be trusted. If
+ * not, the store is rebuilt from the latest snapshot, and later entries are replayed from the Raft
+ * log.
+ *
+ * <p>The store is not synced on every write. A process crash loses nothing, but a machine crash may
+ * lose any part of the file, which MVStore does not always detect. A store that was open during a
+ * machine crash is therefore never reused.
+ */
+public final class StoreDirectory {
+    private static final Logger LOG = LoggerFactory.getLogger(StoreDirectory.class);
+    private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
+
+    private final Path directory;
+    private final Path file;
+    private final Path openMarker;
+
+    public StoreDirectory(Path directory) {
+        this.directory = directory;
+        file = directory.resolve("journal.mv");
+        openMarker = directory.resolve("opened-at-boot");
+    }
+
+    /** Opens a store that is at least as recent as the snapshot. */
+    public JournalStore open(Optional<SingleFileSnapshotInfo> snapshot) throws IOException {
+        Files.createDirectories(directory);
+        if (Files.exists(openMarker) && !Files.readString(openMarker).equals(bootId())) {
+            discard("the machine went down while the store was open");
+        }
+        var store = openOrRecreate();
+        // Update the marker now. If the restore below fails, an outdated marker would make the next
+        // attempt discard the store again.
+        Files.writeString(openMarker, bootId());
+        if (snapshot.isPresent() && appliedIndex(store) < snapshot.get().getIndex()) {
+            store.close();
+            restore(snapshot.get());
+            store = JournalStore.open(file);
+        }
+        return store;
+    }
+
+    private static long appliedIndex(JournalStore store) {
+        return store.lastApplied().map(applied -> applied.getIndex()).orElse(-1L);
+    }
+
+    private JournalStore openOrRecreate() throws IOException {
+        try {
+            return JournalStore.open(file);
+        } catch (MVStoreException | IllegalStateException e) {
+            discard("cannot open the file: " + e.getMessage());
+            return JournalStore.open(file);
+        }
+    }
+
+    private void restore(SingleFileSnapshotInfo snapshot) throws IOException {
+        var path = snapshot.getFile().getPath();
+        LOG.info("Rebuilding the cluster log store from {}", path);
+        // Recompute the checksum, because after a restart the cached value comes from the MD5 file
+        // itself.
+        MD5FileUtil.verifySavedMD5(path.toFile(), MD5FileUtil.computeMd5ForFile(path.toFile()));
+        SnapshotFile.restore(path, file);
+    }
+
+    /** Records that the store was synced and closed, so that it can be reused after a reboot. */
+    public void markClosedCleanly() throws IOException {
+        Files.deleteIfExists(openMarker);
+    }
+
+    /** Moves the store aside for inspection. The next {@link #open} creates a new store. */
+    public void discard(String reason) throws IOException {
+        if (Files.exists(file)) {
+            LOG.warn("Moving cluster log store {} aside: {}", file, reason);
+            Files.move(
+                    file,
+                    file.resolveSibling("journal.mv.damaged"),
+                    StandardCopyOption.REPLACE_EXISTING);
+        }
+    }
+
+    /** Returns an ID that changes with every boot, or a random ID if the OS provides none. */
+    private static String bootId() throws IOException {
+        return Files.exists(BOOT_ID)
+                ? Files.readString(BOOT_ID).strip()
+                : java.util.UUID.randomUUID().toString();
+    }
+}

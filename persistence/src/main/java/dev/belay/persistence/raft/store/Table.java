@@ -1,0 +1,65 @@
+package dev.belay.persistence.raft.store;
+
+/**
+ * The tables of the {@link JournalStore}. Every table maps strings to bytes, so that export and
+ * import need no table-specific code. The comments below show each layout as key → value.
+ */
+enum Table {
+    /**
+     * Counters, such as the applied term and index, the newest offset and the cluster generation.
+     */
+    META("meta"),
+    /** persistence id, NUL, sequence number → offset in the global order (0: none), event. */
+    EVENTS("events"),
+    /** offset → key in {@link #EVENTS}. */
+    ORDER("order"),
+    /** persistence id → highest stored sequence number, highest deleted sequence number. */
+    ENTITIES("entities"),
+    /** persistence id, NUL, sequence number → timestamp, snapshot. */
+    SNAPSHOTS("snapshots"),
+    /** server → latest admitted and latest fenced incarnation, see {@link ServerTable}. */
+    SERVERS("servers"),
+    /** node → state of its latest process, see {@link FormationTable}. */
+    FORMATION("formation"),
+    /** voter → registration, see {@link VoterTable}. */
+    VOTERS("voters"),
+    /** request id → reply. */
+    REQUESTS("requests"),
+    /** Raft index → request id, used to evict the oldest requests first. */
+    REQUEST_ORDER("request-order");
+
+    private final String mapName;
+
+    Table(String mapName) {
+        this.mapName = mapName;
+    }
+
+    String mapName() {
+        return mapName;
+    }
+
+    /** Encodes a non-negative number with a fixed width, so that keys sort numerically. */
+    static String key(long number) {
+        if (number < 0) {
+            throw new IllegalArgumentException("The number must not be negative: " + number);
+        }
+        var digits = Long.toHexString(number);
+        return "0".repeat(16 - digits.length()) + digits;
+    }
+
+    static long parseKey(String key) {
+        return Long.parseLong(key, 16);
+    }
+
+    /**
+     * Returns the key of an entity's event or snapshot. Persistence IDs never contain the NUL
+     * separator.
+     */
+    static String key(String persistenceId, long number) {
+        return persistenceId + '\0' + key(number);
+    }
+
+    static long sequenceNr(String key) {
+        return parseKey(key.substring(key.length() - 16));
+    }
+}

@@ -1,0 +1,40 @@
+package dev.belay.persistence.raft.store;
+
+import dev.belay.cluster.version.ClusterVersion;
+
+/**
+ * Stores the cluster version. It is kept in {@link Table#META}, because older voters would reject a
+ * new table.
+ */
+final class VersionTable {
+    private static final String VERSION_KEY = "cluster-version";
+
+    private final JournalStore store;
+
+    VersionTable(JournalStore store) {
+        this.store = store;
+    }
+
+    int version() {
+        return Math.max(ClusterVersion.FIRST, (int) store.counter(VERSION_KEY));
+    }
+
+    /**
+     * Advances to the next version. A request that skips a version is refused, and a request for
+     * the current or an older version has no effect.
+     */
+    JournalReply upgrade(int newVersion) {
+        if (newVersion > ClusterVersion.NEWEST) {
+            throw new UnknownCommandException("cluster version " + newVersion);
+        }
+        if (newVersion > version() + 1) {
+            return new JournalReply.GuardRefused(
+                    "the cluster has version %d, so %d is not the next one"
+                            .formatted(version(), newVersion));
+        }
+        if (newVersion > version()) {
+            store.setCounter(VERSION_KEY, newVersion);
+        }
+        return new JournalReply.Done();
+    }
+}

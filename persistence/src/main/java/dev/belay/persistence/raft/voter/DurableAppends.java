@@ -1,0 +1,155 @@
+package dev.belay.persistence.raft.voter;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
+import java.util.concurrent.locks.ReentrantLock;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Enforces two Raft rules before a voter acknowledges entries: the entries must be on the voter's
+ * disk, and the voter must still have been in the leader's term when it appended them.
+ *
+ * <p>Ratis 3.3.0 guarantees neither. First, a leader may resend entries after a reconnect or a
+ * leader change, and Ratis acknowledges them if they are in its in-memory log, even if they are not
+ * flushed yet. Second, between checking the term and appending, Ratis may vote for a new leader
+ * that lacks the entries. In both cases, a committed entry could be lost.
+ */
+final class DurableAppends {
+    private static final Duration FLUSH_POLL_INTERVAL = Duration.ofMillis(1);
+
+    /** The durable state of the local voter. */
+    interface Voter {
+        /** Returns the index of the last entry on disk. */
+        long flushedIndex();
+
+        /** Returns whether the given term is the voter's current term and has been persisted. */
+        boolean isInTerm(long term) throws IOException;
+    }
+
+    /** The underlying Ratis append. */
+    interface Append {
+        CompletableFuture<AppendEntriesReplyProto> begin() throws IOException;
+    }
+
+    private final Voter voter;
+    private final Executor executor = Executors.newVirtualThreadPerTaskExecutor();
+
+    /**
+     * Held from the start of an append until it is in the log. Otherwise a delayed append from an
+     * old leader could truncate entries of the new leader.
+     */
+    private final ReentrantLock appendLock = new ReentrantLock();
+
+    /**
+     * Completes when all appends started so far are stored or have failed. Guarded by {@link
+     * #appendLock}.
+     */
+    private CompletableFuture<?> allAppendsDone = CompletableFuture.completedFuture(true);
+
+    private final Set<CompletableFuture<AppendEntriesReplyProto>> pendingResponses =
+            ConcurrentHashMap.newKeySet();
+
+    DurableAppends(Voter voter) {
+        this.voter = voter;
+    }
+
+    /**
+     * Starts an append, blocking until all earlier appends are in the log. The result completes
+     * once this append and all earlier appends are on disk, or fails if the term has changed by
+     * then. There is no timeout, because the leader accepts late replies.
+     * @param term the leader's term
+     */
+    CompletableFuture<AppendEntriesReplyProto> append(long term, Append append) throws IOException {
+        var response = new CompletableFuture<AppendEntriesReplyProto>();
+        pendingResponses.add(response);
+        response.whenComplete((_, _) -> pendingResponses.remove(response));
+        appendLock.lock();
+        try {
+            var previousAppends = allAppendsDone;
+            var ratisReply = append.begin();
+            allAppendsDone = CompletableFuture.allOf(previousAppends, ratisReply).handle((_, _) -> true);
+            ratisReply.thenCombine(previousAppends, (reply, _) -> reply)
+                    .thenApplyAsync(reply -> awaitDurable(term, reply), executor)
+                    .whenComplete((reply, failure) -> {
+                        if (failure != null) {
+                            response.completeExceptionally(failure);
+                        } else {
+                            response.complete(reply);
+                        }
+                    });
+        } catch (IOException | RuntimeException e) {
+            response.completeExceptionally(e);
+            throw e;
+        } finally {
+            appendLock.unlock();
+        }
+        return response;
+    }
+
+    /** An action that must not run while an append is being added to the log. */
+    interface ExclusiveAction {
+        @Nullable Object run() throws Throwable;
+    }
+
+    @Nullable Object runBetweenAppends(ExclusiveAction action) throws Throwable {
+        appendLock.lock();
+        try {
+            return action.run();
+        } finally {
+            appendLock.unlock();
+        }
+    }
+
+    /**
+     * Fails all pending appends after a snapshot has replaced the log, because Ratis drops its
+     * queued writes without completing them. Call this inside {@link #runBetweenAppends}.
+     */
+    void failPending() {
+        allAppendsDone = CompletableFuture.completedFuture(true);
+        var cause = new IOException("The log was replaced by a snapshot");
+        pendingResponses.forEach(response -> response.completeExceptionally(cause));
+    }
+
+    private AppendEntriesReplyProto awaitDurable(long term, AppendEntriesReplyProto reply) {
+        try {
+            if (reply.getResult() == AppendResult.SUCCESS) {
+                awaitFlush(term, reply.getMatchIndex());
+                requireTerm(term);
+            }
+            return reply;
+        } catch (IOException e) {
+            throw new CompletionException(e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new CompletionException(e);
+        }
+    }
+
+    /**
+     * Polls until the index is flushed, because Ratis has no flush notification. Waiting is needed
+     * in only two cases: after a truncation, when Ratis reports unflushed entries as stored, and
+     * when a former leader receives entries that it is already writing to disk.
+     */
+    private void awaitFlush(long term, long index) throws IOException, InterruptedException {
+        while (voter.flushedIndex() < index) {
+            requireTerm(term);
+            Thread.sleep(FLUSH_POLL_INTERVAL);
+        }
+    }
+
+    private void requireTerm(long term) throws IOException {
+        if (!voter.isInTerm(term)) {
+            throw new IOException(
+                    "This voter has moved past term %d, or could not persist that term"
+                            .formatted(term));
+        }
+    }
+}

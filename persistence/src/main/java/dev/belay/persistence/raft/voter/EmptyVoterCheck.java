@@ -1,0 +1,178 @@
+package dev.belay.persistence.raft.voter;
+
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.codec.QueryCodec;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.store.ReplyCodec;
+import dev.belay.os.TimeMark;
+import dev.belay.persistence.raft.store.VoterTable.Participation;
+import dev.belay.persistence.raft.store.VoterTable.Registration;
+import dev.belay.persistence.raft.codec.WireReader.MalformedException;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.protocol.exceptions.GroupMismatchException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides whether a Raft voter may vote after starting with an empty directory. The check asks the
+ * other voters whether this voter has taken part before ({@link Participation#TAKEN}). If so, it
+ * has lost entries that it acknowledged, and could help elect a leader that also lacks them.
+ *
+ * <p>Each peer's response reflects only the entries that the peer has applied. After a restart, its
+ * log may hold more entries, which are applied only once a leader is elected. Until then, the peer
+ * can prove participation, but cannot rule it out.
+ *
+ * <p>In a new cluster, all logs are empty and some voters may not be running yet. The check then
+ * waits at most {@link #RESPONSE_TIMEOUT} for them.
+ */
+public final class EmptyVoterCheck {
+    private static final Logger LOG = LoggerFactory.getLogger(EmptyVoterCheck.class);
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(5);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
+
+    /** Describes how much of its log a peer has applied. */
+    enum Completeness {
+        /** The peer's log is empty. */
+        NOTHING_STORED,
+        /** The peer has applied at least the entries that it had when it was first queried. */
+        WHOLE,
+        PARTIAL
+    }
+
+    record PeerReport(Registration registration, Completeness completeness) {}
+
+    private final JournalClient client;
+    private final String voter;
+    private final TimeMark startTime = TimeMark.now();
+    private final Map<RaftPeerId, PeerReport> reports = new ConcurrentHashMap<>();
+
+    /**
+     * The log index that each peer must apply before its report is complete. This is the lowest
+     * end-of-log index that the peer has reported. Later entries do not matter, because this voter
+     * has acknowledged nothing since it started. Using the current end of the log would not work,
+     * because it always stays ahead of the applied index in a busy cluster.
+     */
+    private final Map<RaftPeerId, Long> minLastLogIndexes = new ConcurrentHashMap<>();
+
+    private boolean hasLoggedWait;
+    private final CompletableFuture<Participation> result = new CompletableFuture<>();
+
+    EmptyVoterCheck(JournalClient client, String voter) {
+        this.client = client;
+        this.voter = voter;
+    }
+
+    /** Returns the voter's previous participation, once enough peers have responded. */
+    CompletableFuture<Participation> start() {
+        client.otherVoters().forEach(this::query);
+        poll();
+        return result;
+    }
+
+    private void poll() {
+        boolean timedOut = startTime.isOlderThan(RESPONSE_TIMEOUT);
+        decide(client.voters().size(), reports.values(), timedOut).ifPresent(result::complete);
+        if (!result.isDone()) {
+            if (timedOut && !hasLoggedWait) {
+                // This is normal while the machines of a new cluster are started one by one.
+                LOG.info(
+                        "Voter {} has an empty cluster log and is waiting for the other voters to confirm whether it has voted before. Responses so far: {}. Voters with unapplied entries need a leader before they can confirm",
+                        voter,
+                        reports.isEmpty() ? "none" : reports);
+                hasLoggedWait = true;
+            }
+            client.schedule(POLL_INTERVAL, this::poll);
+        }
+    }
+
+    /**
+     * Returns the voter's previous participation, or empty if the reports are inconclusive.
+     * @param reports at most one report per peer
+     * @param timedOut whether the timeout for missing reports has expired
+     */
+    static Optional<Participation> decide(
+            int voterCount, Collection<PeerReport> reports, boolean timedOut) {
+        int majority = voterCount / 2 + 1;
+        // Any set of this many peers overlaps every majority that included this voter.
+        int requiredReports = Math.min(voterCount - majority + 1, voterCount - 1);
+        var participation =
+                reports.stream()
+                        .map(PeerReport::registration)
+                        .max(Comparator.comparingLong(Registration::revision))
+                        .orElse(Registration.UNREGISTERED)
+                        .participation();
+        if (count(reports, Completeness.NOTHING_STORED, Completeness.WHOLE) >= requiredReports) {
+            return Optional.of(participation);
+        }
+        return timedOut && isSafeToGuess(participation, reports, majority)
+                ? Optional.of(participation)
+                : Optional.empty();
+    }
+
+    private static long count(Collection<PeerReport> reports, Completeness... levels) {
+        var acceptedLevels = List.of(levels);
+        return reports.stream().filter(report -> acceptedLevels.contains(report.completeness())).count();
+    }
+
+    private static boolean isSafeToGuess(
+            Participation participation, Collection<PeerReport> reports, int majority) {
+        return switch (participation) {
+            case TAKEN -> true;
+            // Proceed only if a majority of the voters have empty logs, which indicates a new
+            // cluster. In an existing cluster, an unreachable voter may have newer entries.
+            case NONE -> count(reports, Completeness.NOTHING_STORED) >= majority - 1;
+            // After its readmission, the voter may have rejoined and then lost its data again.
+            case READMITTED -> false;
+        };
+    }
+
+    private void query(RaftPeerId peer) {
+        client.queryWithLogState(peer, QueryCodec.encode(new Query.VoterRegistration(voter)))
+                .thenApply(response -> toReport(peer, response))
+                .whenComplete((response, failure) -> {
+                    if (response != null) {
+                        reports.put(peer, response);
+                    } else if (isNoJournalError(failure)) {
+                        // The peer also has an empty directory and is running the same check.
+                        reports.put(peer, new PeerReport(Registration.UNREGISTERED, Completeness.NOTHING_STORED));
+                    }
+                    if (!result.isDone()) {
+                        client.schedule(POLL_INTERVAL, () -> query(peer));
+                    }
+                });
+    }
+
+    private PeerReport toReport(RaftPeerId peer, VoterResponse.LogState response) {
+        if (!(ReplyCodec.decode(response.reply()) instanceof JournalReply.VoterRegistration(var registration))) {
+            throw new MalformedException("Unexpected response to a participation query");
+        }
+        long lastLogIndex = minLastLogIndexes.merge(peer, response.lastLogIndex(), Math::min);
+        return new PeerReport(registration, completeness(response.appliedIndex(), lastLogIndex));
+    }
+
+    /** Classifies a peer's copy. A negative last log index means that the log is empty. */
+    static Completeness completeness(long appliedIndex, long lastLogIndex) {
+        if (lastLogIndex < 0) {
+            return Completeness.NOTHING_STORED;
+        }
+        return appliedIndex >= lastLogIndex ? Completeness.WHOLE : Completeness.PARTIAL;
+    }
+
+    public static boolean isNoJournalError(@Nullable Throwable failure) {
+        for (var cause = failure; cause != null; cause = cause.getCause()) {
+            if (cause instanceof GroupMismatchException) {
+                return true;
+            }
+        }
+        return false;
+    }
+}

@@ -1,0 +1,472 @@
+package dev.belay.persistence.raft.voter;
+
+import dev.belay.persistence.raft.codec.WireReader;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
+import org.apache.ratis.client.RaftClient;
+import org.apache.ratis.protocol.Message;
+import org.apache.ratis.protocol.RaftClientReply;
+import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.retry.RetryPolicies;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends journal requests to the current Raft leader and completes them within a bounded time.
+ *
+ * <p>This class does its own retries. Ratis would wait for its full timeout when the leader is
+ * unresponsive, and would let one stuck request block all later requests. Here, requests are
+ * independent, and all pending requests are redirected as soon as the local voter sees a new
+ * leader. The state machine detects duplicates by request ID.
+ */
+public final class JournalClient implements AutoCloseable {
+    private static final Duration MIN_RECONNECT_INTERVAL = Duration.ofMillis(200);
+
+    private final RaftClient ratisClient;
+    private final Optional<VoterPeer> localVoter;
+    private final RaftPeerId self;
+    private final VoterConfiguration configuredVoters;
+
+    /** The latest Raft configuration that this node has received. */
+    private volatile VoterConfiguration configuration;
+
+    /** The voters to contact: those in the settings and those in the latest configuration. */
+    private volatile List<RaftPeerId> voters;
+
+    private final JournalSettings settings;
+    private final AtomicLong callIds = new AtomicLong();
+    private final Set<PendingWrite> pendingWrites = ConcurrentHashMap.newKeySet();
+    private final Set<QuorumRead> pendingReads = ConcurrentHashMap.newKeySet();
+    private final Map<RaftPeerId, Long> lastReconnectNanos = new ConcurrentHashMap<>();
+    private final ScheduledThreadPoolExecutor timer =
+            new ScheduledThreadPoolExecutor(
+                    1, Thread.ofPlatform().name("journal-timer").daemon().factory());
+
+    /**
+     * Never shut down, because it holds no resources while idle, and late responses still need it.
+     */
+    private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
+
+    private volatile @Nullable RaftPeerId leader;
+
+    /** The latest term for which a voter has reported a leader. */
+    private volatile long leaderTerm;
+
+    private volatile long lastQuorumContactNanos = System.nanoTime() - Duration.ofDays(1).toNanos();
+
+    public JournalClient(JournalSettings settings, Optional<VoterPeer> localVoter) {
+        this.settings = settings;
+        this.localVoter = localVoter;
+        timer.setRemoveOnCancelPolicy(true);
+        var group = RatisConfig.group(settings);
+        self = RaftPeerId.valueOf(settings.node());
+        configuredVoters = VoterConfiguration.of(settings.voters());
+        configuration = configuredVoters;
+        voters = resolveVoters(configuredVoters);
+        ratisClient =
+                RaftClient.newBuilder()
+                        .setRaftGroup(group)
+                        .setProperties(RatisConfig.clientProperties(settings))
+                        .setRetryPolicy(RetryPolicies.noRetry())
+                        .build();
+    }
+
+    /**
+     * Submits a command. Fails with {@link JournalException.OutcomeUnknown} after the request
+     * timeout.
+     */
+    public CompletableFuture<byte[]> write(byte[] command) {
+        if (command.length > RatisConfig.MAX_COMMAND_BYTES) {
+            return CompletableFuture.failedFuture(
+                    new JournalException.Refused(
+                            "Write too large: the limit is %d bytes, got %d"
+                                    .formatted(RatisConfig.MAX_COMMAND_BYTES, command.length)));
+        }
+        return sendToLeader(VoterRequestHandler.write(command));
+    }
+
+    /**
+     * Sends a mutating {@link VoterRequestHandler} request to the leader. Fails with {@link
+     * JournalException.OutcomeUnknown} after the request timeout.
+     */
+    public CompletableFuture<byte[]> sendToLeader(byte[] request) {
+        return startWrite(request)
+                .exceptionally(cause -> {
+                    throw new JournalException.OutcomeUnknown(
+                            "No quorum within %s; the write may or may not have been committed"
+                                    .formatted(settings.requestTimeout()),
+                            cause);
+                });
+    }
+
+    /**
+     * Performs a read that reflects all previously acknowledged writes. Fails with {@link
+     * JournalException.Unavailable} after the request timeout.
+     */
+    public CompletableFuture<byte[]> read(byte[] query) {
+        var read = new QuorumRead(this, query, settings.requestTimeout());
+        pendingReads.add(read);
+        read.start();
+        return read.result()
+                .whenCompleteAsync((_, _) -> pendingReads.remove(read), executor)
+                .exceptionally(cause -> {
+                    throw new JournalException.Unavailable(
+                            "No quorum within " + settings.requestTimeout(), cause);
+                });
+    }
+
+    /** Returns the voter configuration of the leader, as confirmed by a majority. */
+    public CompletableFuture<VoterConfiguration> resolveVoters(byte[] query) {
+        var read = new QuorumRead(this, query, settings.requestTimeout());
+        pendingReads.add(read);
+        read.start();
+        return read.configuration().whenCompleteAsync((_, _) -> pendingReads.remove(read), executor);
+    }
+
+    private CompletableFuture<byte[]> startWrite(byte[] request) {
+        var write = new PendingWrite(this, request, settings.requestTimeout());
+        pendingWrites.add(write);
+        write.start();
+        return write.result().whenCompleteAsync((_, _) -> pendingWrites.remove(write), executor);
+    }
+
+    /** Records the leader, and redirects pending requests if it has changed. */
+    public void setLeader(RaftPeerId newLeader) {
+        if (!newLeader.equals(leader)) {
+            leader = newLeader;
+            pendingWrites.forEach(PendingWrite::onLeaderChanged);
+            pendingReads.forEach(read -> read.onLeaderChanged(newLeader));
+        }
+    }
+
+    public @Nullable RaftPeerId leader() {
+        return leader;
+    }
+
+    /**
+     * Returns the voter to try next.
+     * @param failedVoter the voter whose attempt has just failed, or null for the first attempt
+     */
+    RaftPeerId chooseTarget(@Nullable RaftPeerId failedVoter) {
+        var currentLeader = knownLeader();
+        if (currentLeader != null && !currentLeader.equals(failedVoter)) {
+            return currentLeader;
+        }
+        if (failedVoter == null) {
+            return localVoter.isPresent() ? self : voters.getFirst();
+        }
+        var candidates = voters;
+        return candidates.get((candidates.indexOf(failedVoter) + 1) % candidates.size());
+    }
+
+    /**
+     * Returns the last known leader, or null if that is the local voter and its disk is stalled. A
+     * stalled leader does not notice when it is replaced.
+     */
+    private @Nullable RaftPeerId knownLeader() {
+        boolean isStalled = localVoter.map(VoterPeer::isDiskStalled).orElse(false);
+        return isStalled && self.equals(leader) ? null : leader;
+    }
+
+    /**
+     * Returns the voter to try after a write was refused. If the local voter knows of a leader,
+     * that leader is tried again, because it may be newly elected and not ready yet. Cycling
+     * through the voters instead would waste a timeout on the previous, failed leader.
+     */
+    RaftPeerId chooseTargetAfterRefusal(RaftPeerId refusingVoter) {
+        var currentLeader = knownLeader();
+        return localVoter.isPresent() && currentLeader != null ? currentLeader : chooseTarget(refusingVoter);
+    }
+
+    /**
+     * One voter's response to a read.
+     * @param term the latest term that the voter has seen
+     * @param leaderTerm the term in which the voter responded as leader, or 0 if it was not the
+     * leader
+     * @param configuration the Raft configuration at that time; valid only for a leader
+     * @param reply the query result; valid only for a leader
+     */
+    @SuppressWarnings("ArrayRecordComponent")
+    record ReadResult(long term, long leaderTerm, VoterConfiguration configuration, byte[] reply) {}
+
+    /** Sends a query to one voter, without retries. */
+    CompletableFuture<ReadResult> readResult(RaftPeerId voter, byte[] query) {
+        return requestRead(voter, ReadWithVotersCodec.encodeRequest(query))
+                .thenCompose(read -> {
+                    if (read.leaderTerm() == 0) {
+                        return CompletableFuture.completedFuture(readResult(read, configuredVoters));
+                    }
+                    var decoded = ReadWithVotersCodec.decodeResponse(read.reply());
+                    if (decoded.voters().isEmpty()) {
+                        return requestRead(voter, query).thenApply(plainRead -> readResult(plainRead, configuredVoters));
+                    }
+                    var leaderConfiguration = decoded.voters().get();
+                    updateConfiguration(leaderConfiguration);
+                    return CompletableFuture.completedFuture(
+                            new ReadResult(read.term(), read.leaderTerm(), leaderConfiguration, decoded.reply()));
+                });
+    }
+
+    private static ReadResult readResult(VoterResponse.Read read, VoterConfiguration configuration) {
+        return new ReadResult(read.term(), read.leaderTerm(), configuration, read.reply());
+    }
+
+    private CompletableFuture<VoterResponse.Read> requestRead(RaftPeerId voter, byte[] query) {
+        return send(voter, VoterRequestHandler.read(query))
+                .thenApply(response -> {
+                    if (response instanceof VoterResponse.Read read) {
+                        updateLeaderFrom(voter, read);
+                        return read;
+                    }
+                    throw new IllegalStateException("Unexpected response to a read: " + response);
+                });
+    }
+
+    /**
+     * Records a Raft configuration unless it is outdated, so that later requests also reach its
+     * voters.
+     */
+    synchronized void updateConfiguration(VoterConfiguration newConfiguration) {
+        if (newConfiguration.logIndex() >= configuration.logIndex() && !newConfiguration.current().isEmpty()) {
+            configuration = newConfiguration;
+            ratisClient.getClientRpc().addRaftPeers(RatisConfig.peers(newConfiguration));
+            voters = resolveVoters(configuredVoters, newConfiguration);
+        }
+    }
+
+    private static List<RaftPeerId> resolveVoters(VoterConfiguration... configurations) {
+        return Stream.of(configurations)
+                .flatMap(voterSet -> voterSet.allVoterIds().stream())
+                .distinct()
+                .sorted()
+                .map(RaftPeerId::valueOf)
+                .toList();
+    }
+
+    /**
+     * Updates the known leader from a voter's response. A non-voter has no other way to find the
+     * leader.
+     */
+    private void updateLeaderFrom(RaftPeerId voter, VoterResponse.Read read) {
+        if ((localVoter.isEmpty() || settings.hasDynamicVoters())
+                && read.term() >= leaderTerm
+                && !read.leader().isEmpty()) {
+            leaderTerm = read.term();
+            var reportedLeader = RaftPeerId.valueOf(read.leader());
+            if (settings.hasDynamicVoters() && !voters.contains(reportedLeader)) {
+                // The new leader's address is in the responding voter's configuration.
+                var _ = fetchConfiguration(voter).thenRun(() -> setLeader(reportedLeader));
+            } else {
+                setLeader(reportedLeader);
+            }
+        }
+    }
+
+    /** Fetches another voter's Raft configuration. Used only with dynamic membership. */
+    CompletableFuture<Void> fetchConfiguration(RaftPeerId voter) {
+        return send(voter, VoterRequestHandler.configuration())
+                .thenAccept(response -> {
+                    if (response instanceof VoterResponse.LocalRead(var content)) {
+                        updateConfiguration(VoterConfiguration.read(new WireReader(content)));
+                    }
+                });
+    }
+
+    /** Fails unless a voter with exactly this ID is running at its address. */
+    public CompletableFuture<VoterResponse> ping(RaftPeerId voter) {
+        return send(voter, VoterRequestHandler.configuration(voter.toString()));
+    }
+
+    /** Registers the addresses of prospective voters, so that they can be contacted. */
+    public void addPeerAddresses(Map<String, String> addresses) {
+        ratisClient.getClientRpc().addRaftPeers(RatisConfig.peers(VoterConfiguration.of(addresses)));
+    }
+
+    /**
+     * Returns whether the given voters and the local voter form a majority, according to local
+     * state.
+     */
+    boolean isMajorityWithSelf(Set<RaftPeerId> otherVoters) {
+        return settings.hasDynamicVoters()
+                ? isMajorityWithSelf(configuration, otherVoters)
+                        // Check both, because the Raft configuration may be older than the node
+                        // list from which the settings were built.
+                        && isMajorityWithSelf(configuredVoters, otherVoters)
+                : otherVoters.size() >= voters.size() / 2;
+    }
+
+    private boolean isMajorityWithSelf(VoterConfiguration voterSet, Set<RaftPeerId> otherVoters) {
+        return voterSet.isMajority(
+                id -> id.equals(self.toString()) || otherVoters.contains(RaftPeerId.valueOf(id)));
+    }
+
+    /** Queries a voter's local copy of the journal, whether or not that voter is the leader. */
+    public CompletableFuture<byte[]> queryLocalCopy(RaftPeerId voter, byte[] query) {
+        return send(voter, VoterRequestHandler.localRead(query))
+                .thenApply(response -> {
+                    if (response instanceof VoterResponse.LocalRead(var content)) {
+                        return content;
+                    }
+                    throw new IllegalStateException(
+                            "Unexpected response to a local read: " + response);
+                });
+    }
+
+    /**
+     * Queries a voter's local copy. The response also shows how much of its log the voter has
+     * applied.
+     */
+    CompletableFuture<VoterResponse.LogState> queryWithLogState(RaftPeerId voter, byte[] query) {
+        return send(voter, VoterRequestHandler.logState(query))
+                .thenApply(response -> {
+                    if (response instanceof VoterResponse.LogState logState) {
+                        return logState;
+                    }
+                    throw new IllegalStateException(
+                            "Unexpected response to a participation query: " + response);
+                });
+    }
+
+    /**
+     * Sends a voter's age to another voter. The age is a counter used to detect rollbacks (see
+     * {@link VoterAges}).
+     * @return the age that the recipient had on record, or 0 if the recipient has no journal or
+     * runs an older version
+     */
+    CompletableFuture<Long> exchangeAge(RaftPeerId recipient, String reportedVoter, long age) {
+        return send(recipient, VoterRequestHandler.reportAge(reportedVoter, age))
+                .handle((response, failure) -> {
+                    if (response instanceof VoterResponse.Age(var recordedAge)) {
+                        return recordedAge;
+                    }
+                    if (failure != null
+                            && (EmptyVoterCheck.isNoJournalError(failure)
+                                    || VoterRequestHandler.isUnknownRequestError(failure))) {
+                        return 0L;
+                    }
+                    throw new CompletionException(
+                            failure != null
+                                    ? failure
+                                    : new IllegalStateException(
+                                            "Unexpected response to a rollback check: " + response));
+                });
+    }
+
+    /**
+     * Sends a request to one voter, without retries. The response may be a redirect to the leader.
+     */
+    CompletableFuture<VoterResponse> send(RaftPeerId voter, byte[] bytes) {
+        var content = ByteString.copyFrom(bytes);
+        if (localVoter.isPresent() && voter.equals(self)) {
+            return localVoter.get().stateMachine().handle(content);
+        }
+        var request =
+                RaftClientRequest.newBuilder()
+                        .setClientId(ratisClient.getId())
+                        .setServerId(voter)
+                        .setGroupId(RatisConfig.GROUP)
+                        .setCallId(callIds.incrementAndGet())
+                        .setMessage(Message.valueOf(content))
+                        .setType(RaftClientRequest.staleReadRequestType(RaftLog.INVALID_LOG_INDEX))
+                        .build();
+        var reply = ratisClient.getClientRpc().sendRequestAsyncUnordered(request);
+        var _ =
+                reply.whenComplete((_, failure) -> {
+                    // A "no journal yet" error shows that the connection works.
+                    if (failure != null && !EmptyVoterCheck.isNoJournalError(failure)) {
+                        execute(() -> reconnect(voter, failure));
+                    }
+                });
+        return reply.thenApply(JournalClient::decodeResponse);
+    }
+
+    private static VoterResponse decodeResponse(RaftClientReply reply) {
+        if (!reply.isSuccess()) {
+            throw new CompletionException(reply.getException());
+        }
+        return VoterResponse.decode(reply.getMessage().getContent().toByteArray());
+    }
+
+    /**
+     * Replaces a connection that has failed or timed out. The new connection is available
+     * immediately, but this method blocks until the old connection is closed, which takes seconds
+     * if the voter is unresponsive. All requests on the old connection fail.
+     */
+    private void reconnect(RaftPeerId voter, Throwable cause) {
+        long now = System.nanoTime();
+        var previousNanos = lastReconnectNanos.get(voter);
+        boolean isDue = previousNanos == null || now - previousNanos > MIN_RECONNECT_INTERVAL.toNanos();
+        boolean wonRace =
+                previousNanos == null
+                        ? lastReconnectNanos.putIfAbsent(voter, now) == null
+                        : isDue && lastReconnectNanos.replace(voter, previousNanos, now);
+        if (isDue && wonRace) {
+            ratisClient.getClientRpc().handleException(voter, cause, true);
+        }
+    }
+
+    void recordQuorumContact() {
+        lastQuorumContactNanos = System.nanoTime();
+    }
+
+    public List<RaftPeerId> voters() {
+        return voters;
+    }
+
+    List<RaftPeerId> otherVoters() {
+        return voters.stream().filter(voter -> !voter.equals(self)).toList();
+    }
+
+    /** Returns the voter IDs in the latest known Raft configuration. */
+    public Set<String> voterIds() {
+        return configuration.allVoterIds();
+    }
+
+    /** Returns the time since a majority last replied to this node. */
+    public Duration sinceQuorum() {
+        return Duration.ofNanos(System.nanoTime() - lastQuorumContactNanos);
+    }
+
+    Duration attemptTimeout() {
+        return settings.attemptTimeout();
+    }
+
+    /** Runs a task after a delay, unless this client is closed by then. */
+    public Future<?> schedule(Duration delay, Runnable task) {
+        try {
+            return timer.schedule(() -> execute(task), delay.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (RejectedExecutionException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    public void execute(Runnable task) {
+        executor.execute(task);
+    }
+
+    @Override
+    public void close() throws IOException {
+        var cause = new IOException("The cluster log is shutting down");
+        pendingWrites.forEach(write -> write.fail(cause));
+        pendingReads.forEach(read -> read.fail(cause));
+        timer.shutdownNow();
+        ratisClient.close();
+    }
+}

@@ -1,0 +1,94 @@
+package dev.belay.persistence.raft.voter;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Checks the free space on the journal's disk. A voter with a full disk cannot store the entries
+ * that it must acknowledge, so it exits, and waits for free space at its next start.
+ */
+public final class JournalDiskSpace {
+    /**
+     * Enough for a Raft log segment, the {@code JournalStore} file, and the first chunks of a
+     * snapshot.
+     */
+    private static final long MIN_BYTES_TO_START = 16 << 20;
+
+    /** Below this threshold, the next log segment may be the last that fits. */
+    private static final long LOW_SPACE_BYTES = 4 << 20;
+
+    private static final Logger LOG = LoggerFactory.getLogger(JournalDiskSpace.class);
+
+    private final Path directory;
+    private boolean hasWarned;
+
+    public JournalDiskSpace(Path directory) {
+        this.directory = directory;
+    }
+
+    /** Returns a message if there is too little space to start a voter. */
+    Optional<String> startupProblem() {
+        return checkFreeSpace(MIN_BYTES_TO_START);
+    }
+
+    /** Returns a message if a running voter may soon run out of space. */
+    Optional<String> lowSpaceProblem() {
+        return checkFreeSpace(LOW_SPACE_BYTES);
+    }
+
+    /**
+     * Logs one warning each time space becomes low. Call this periodically from a single thread.
+     */
+    void warnIfLow() {
+        var problem = lowSpaceProblem();
+        if (problem.isPresent() && !hasWarned) {
+            LOG.warn("This node may have to shut down soon: {}", problem.get());
+        }
+        hasWarned = problem.isPresent();
+    }
+
+    private Optional<String> checkFreeSpace(long requiredBytes) {
+        long freeBytes;
+        try {
+            if (Files.notExists(directory)) {
+                // Creating the directory unconditionally would block on a stalled disk.
+                Files.createDirectories(directory);
+            }
+            freeBytes = freeBytes();
+        } catch (IOException _) {
+            // The journal reports an unusable directory when it opens that directory.
+            return Optional.empty();
+        }
+        return freeBytes >= requiredBytes
+                ? Optional.empty()
+                : Optional.of(
+                        "the disk that holds the cluster log (%s) is full: %d KiB free, %d KiB required"
+                                .formatted(directory, freeBytes >> 10, requiredBytes >> 10));
+    }
+
+    /**
+     * Returns the free space. {@code ImageFile.getUsableSpace} is cheap, but returns zero both for
+     * a full disk and on error. Only then does this method use a {@code FileStore}, which reads the
+     * entire mount table.
+     */
+    private long freeBytes() throws IOException {
+        long freeBytes = directory.toFile().getUsableSpace();
+        return freeBytes > 0 ? freeBytes : Files.getFileStore(directory).getUsableSpace();
+    }
+
+    /** Returns a message for the operator if the failure was caused by a full disk. */
+    public Optional<String> diskFullMessage(Throwable failure) {
+        for (var cause = failure; cause != null; cause = cause.getCause()) {
+            if (String.valueOf(cause.getMessage()).contains("No space left on device")) {
+                return Optional.of(
+                        "The disk that holds the cluster log (%s) is full, so this node is shutting down. No acknowledged writes are lost, and the other voters keep running. Free up space and start the node again"
+                                .formatted(directory));
+            }
+        }
+        return Optional.empty();
+    }
+}

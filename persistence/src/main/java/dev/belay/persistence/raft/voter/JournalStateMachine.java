@@ -1,0 +1,460 @@
+package dev.belay.persistence.raft.voter;
+
+import dev.belay.persistence.raft.codec.Query;
+import dev.belay.persistence.raft.store.CachingSnapshotStorage;
+import dev.belay.persistence.raft.store.JournalLogic;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.store.JournalStore;
+import dev.belay.persistence.raft.store.SnapshotExport;
+import dev.belay.persistence.raft.store.StoreDirectory;
+import dev.belay.persistence.raft.store.UnknownCommandException;
+import dev.belay.cluster.version.ClusterVersion;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.Collection;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.function.Function;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
+import org.apache.ratis.proto.RaftProtos.RoleInfoProto;
+import org.apache.ratis.protocol.Message;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftGroupMemberId;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.server.storage.RaftStorage;
+import org.apache.ratis.statemachine.StateMachineStorage;
+import org.apache.ratis.statemachine.TransactionContext;
+import org.apache.ratis.statemachine.impl.BaseStateMachine;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.apache.ratis.util.LifeCycle;
+import org.h2.mvstore.MVStoreException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The Raft state machine of a voter. It applies committed entries to the {@link JournalStore} in
+ * order, and serves queries.
+ *
+ * <p>Ratis replays from its latest snapshot, which may be older than the store, so this class skips
+ * entries that are already in the store. If applying an entry fails, the voter does not continue
+ * with the next entry: Ratis closes the group, and the node exits.
+ */
+public final class JournalStateMachine extends BaseStateMachine {
+    private static final Logger LOG = LoggerFactory.getLogger(JournalStateMachine.class);
+    private static final int ENTRIES_PER_COMMIT = 256;
+    private static final int BYTES_PER_COMMIT = 1 << 20;
+
+    /** Receives this voter's events on Ratis threads. Methods must return immediately. */
+    public interface Listener {
+        void onAppend();
+
+        void onLeader(RaftPeerId leader);
+
+        /**
+         * Reports that Ratis closed the group because this voter is not in the leader's
+         * configuration.
+         */
+        void onRemovedFromVoters();
+
+        void onFatal(String reason, Throwable cause);
+    }
+
+    private final VoterDirectory voterDirectory;
+    private final VotingPermit votingPermit;
+    private final StoreDirectory storeDirectory;
+    private final Collection<String> configuredVoters;
+    private final boolean hasDynamicVoters;
+    private final Listener listener;
+    private final CachingSnapshotStorage snapshots = new CachingSnapshotStorage();
+    private final SnapshotExport snapshotExport = new SnapshotExport(snapshots, this::onCorruption);
+
+    /** The store and its related state change only under the write lock. */
+    private final ReadWriteLock lock = new ReentrantReadWriteLock();
+
+    private @Nullable JournalStore store;
+    private @Nullable JournalLogic logic;
+    private boolean broken;
+
+    /** This field and the next are used only by the thread that applies entries. */
+    private int uncommittedEntries;
+
+    private int uncommittedBytes;
+
+    private volatile @Nullable VoterRequestHandler requestHandler;
+    private volatile @Nullable RaftStorage storage;
+    private volatile long newestOffset;
+    private volatile long generation;
+    private volatile int version = ClusterVersion.FIRST;
+
+    JournalStateMachine(
+            VoterDirectory voterDirectory,
+            VotingPermit votingPermit,
+            JournalSettings settings,
+            Listener listener) {
+        this.voterDirectory = voterDirectory;
+        this.votingPermit = votingPermit;
+        this.storeDirectory = new StoreDirectory(voterDirectory.storeDirectory());
+        this.configuredVoters = settings.voters().keySet();
+        this.hasDynamicVoters = settings.hasDynamicVoters();
+        this.listener = listener;
+    }
+
+    @Override
+    public void initialize(RaftServer server, RaftGroupId group, RaftStorage storage)
+            throws IOException {
+        super.initialize(server, group, storage);
+        this.storage = storage;
+        requestHandler =
+                new VoterRequestHandler(
+                        server,
+                        query -> withReadLock(journalLogic -> journalLogic.query(query)),
+                        () -> getLastAppliedTermIndex().getIndex(),
+                        () -> !votingPermit.isGranted() || voterDirectory.isResyncing(),
+                        voterDirectory.ages());
+        getLifeCycle()
+                .startAndTransition(() -> {
+                    snapshots.init(storage);
+                    reload();
+                });
+    }
+
+    /**
+     * Prepares for a snapshot installation. Ratis calls this after receiving a complete snapshot,
+     * and deletes the log afterward.
+     */
+    @Override
+    public void pause() {
+        syncSnapshot();
+        getLifeCycle().transition(LifeCycle.State.PAUSING);
+        getLifeCycle().transition(LifeCycle.State.PAUSED);
+    }
+
+    /** Syncs the received snapshot to disk. Ratis itself syncs only the checksum file. */
+    private void syncSnapshot() {
+        try {
+            RaftFileSync.syncRecursively(receivedSnapshotDirectory());
+        } catch (IOException e) {
+            throw new UncheckedIOException(
+                    "Cannot sync the snapshot in %s to disk".formatted(receivedSnapshotDirectory()), e);
+        }
+    }
+
+    private Path receivedSnapshotDirectory() {
+        return Objects.requireNonNull(storage).getStorageDir().getTmpDir().toPath();
+    }
+
+    @Override
+    public void reinitialize() throws IOException {
+        reload();
+        if (getLifeCycleState() == LifeCycle.State.PAUSED) {
+            getLifeCycle().transition(LifeCycle.State.STARTING);
+            getLifeCycle().transition(LifeCycle.State.RUNNING);
+        }
+        LOG.info("Installed a snapshot, applied up to {}", getLastAppliedTermIndex());
+        listener.onAppend();
+    }
+
+    private void reload() throws IOException {
+        lock.writeLock().lock();
+        try {
+            if (store != null) {
+                store.close();
+            }
+            var newStore = storeDirectory.open(Optional.ofNullable(snapshots.loadLatestSnapshot()));
+            store = newStore;
+            logic = new JournalLogic(newStore, configuredVoters);
+            if (logic.version() > ClusterVersion.NEWEST) {
+                throw new IOException(
+                        "the cluster is at version %d, but this build of Belay supports only cluster versions %d and %d. Install the same build as on the other nodes"
+                                .formatted(
+                                        logic.version(),
+                                        ClusterVersion.OLDEST,
+                                        ClusterVersion.NEWEST));
+            }
+            uncommittedEntries = 0;
+            uncommittedBytes = 0;
+            newStore.lastApplied().ifPresent(this::setLastAppliedTermIndex);
+            publishCounters();
+        } finally {
+            lock.writeLock().unlock();
+        }
+    }
+
+    @Override
+    public CompletableFuture<Message> applyTransaction(TransactionContext transaction) {
+        var entry = Objects.requireNonNull(transaction.getLogEntry());
+        var termIndex = TermIndex.valueOf(entry);
+        if (termIndex.getIndex() <= getLastAppliedTermIndex().getIndex()) {
+            return CompletableFuture.completedFuture(Message.EMPTY);
+        }
+        long offsetBefore = newestOffset;
+        var reply = apply(termIndex, entry);
+        updateLastAppliedTermIndex(termIndex);
+        if (newestOffset != offsetBefore) {
+            listener.onAppend();
+        }
+        return CompletableFuture.completedFuture(message(reply));
+    }
+
+    private byte[] apply(TermIndex termIndex, LogEntryProto entry) {
+        var command = entry.getStateMachineLogEntry().getLogData().toByteArray();
+        var reply =
+                withWriteLock(openStore -> {
+                    var result = Objects.requireNonNull(logic).apply(termIndex.getIndex(), command);
+                    openStore.setLastApplied(termIndex);
+                    publishCounters();
+                    return result;
+                });
+        uncommittedEntries++;
+        uncommittedBytes += command.length;
+        if (uncommittedEntries >= ENTRIES_PER_COMMIT || uncommittedBytes >= BYTES_PER_COMMIT) {
+            commit();
+            uncommittedEntries = 0;
+            uncommittedBytes = 0;
+        }
+        return reply;
+    }
+
+    /** Records an internal Raft entry, such as a leader or configuration change, as applied. */
+    @Override
+    public void notifyTermIndexUpdated(long term, long index) {
+        var termIndex = TermIndex.valueOf(term, index);
+        if (termIndex.getIndex() > getLastAppliedTermIndex().getIndex()) {
+            withWriteLock(openStore -> {
+                openStore.setLastApplied(termIndex);
+                return termIndex;
+            });
+            updateLastAppliedTermIndex(termIndex);
+        }
+    }
+
+    /**
+     * Records new voters. Ratis calls this for each configuration entry before reporting that entry
+     * as applied.
+     */
+    @Override
+    public void notifyConfigurationChanged(
+            long term, long index, RaftConfigurationProto configuration) {
+        if (hasDynamicVoters && index > getLastAppliedTermIndex().getIndex()) {
+            withWriteLock(_ -> {
+                Objects.requireNonNull(logic)
+                        .setVoters(
+                                configuration.getPeersList().stream()
+                                        .map(peer -> peer.getId().toStringUtf8())
+                                        .toList());
+                return index;
+            });
+        }
+    }
+
+    private void publishCounters() {
+        newestOffset = Objects.requireNonNull(logic).newestOffset();
+        generation = Objects.requireNonNull(logic).generation();
+        version = Objects.requireNonNull(logic).version();
+    }
+
+    /**
+     * Runs a change exclusively. A failure may leave the change partly applied, so the store is
+     * then discarded.
+     */
+    private <T> T withWriteLock(Function<JournalStore, T> change) {
+        lock.writeLock().lock();
+        try {
+            return change.apply(requireOpenStore());
+        } catch (UnknownCommandException e) {
+            // The store is intact, because nothing has changed.
+            listener.onFatal(String.valueOf(e.getMessage()), e);
+            throw e;
+        } catch (RuntimeException e) {
+            discardStore(e);
+            throw e;
+        } finally {
+            lock.writeLock().unlock();
+        }
+    }
+
+    /**
+     * Commits the store. The read lock suffices, because the calling thread is the only writer.
+     * Taking the write lock would let a stalled disk block all reads, including lease renewals.
+     */
+    private void commit() {
+        RuntimeException failure;
+        lock.readLock().lock();
+        try {
+            requireOpenStore().commit();
+            return;
+        } catch (RuntimeException e) {
+            failure = e;
+        } finally {
+            lock.readLock().unlock();
+        }
+        withWriteLock(_ -> {
+            throw failure;
+        });
+    }
+
+    private JournalStore requireOpenStore() {
+        if (store == null || broken) {
+            throw new IllegalStateException("The cluster log store is not open");
+        }
+        return store;
+    }
+
+    private void discardStore(RuntimeException cause) {
+        if (broken || store == null) {
+            return;
+        }
+        broken = true;
+        store.closeWithoutCommit();
+        try {
+            storeDirectory.discard("store operation failed: " + cause);
+        } catch (IOException e) {
+            cause.addSuppressed(e);
+        }
+        listener.onFatal("The cluster log store failed", cause);
+    }
+
+    /** Handles a request from another node. See {@link VoterRequestHandler}. */
+    @Override
+    public CompletableFuture<Message> queryStale(Message request, long minIndex) {
+        return handle(request.getContent()).thenApply(reply -> message(reply.toBytes()));
+    }
+
+    /** Handles a request. The local client calls this method directly, bypassing Ratis. */
+    CompletableFuture<VoterResponse> handle(ByteString request) {
+        try {
+            return Objects.requireNonNull(requestHandler).handle(request);
+        } catch (RuntimeException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    /** See {@link VoterRequestHandler#changeVoters(VoterConfiguration, Map)}. */
+    public CompletableFuture<VoterResponse> changeVoters(VoterConfiguration from, Map<String, String> to) {
+        return Objects.requireNonNull(requestHandler).changeVoters(from, to);
+    }
+
+    /** Reads this voter's own copy, which may lag. */
+    public JournalReply queryLocally(Query query) {
+        return withReadLock(journalLogic -> journalLogic.query(query));
+    }
+
+    private <T> T withReadLock(Function<JournalLogic, T> reader) {
+        lock.readLock().lock();
+        try {
+            requireOpenStore();
+            return reader.apply(Objects.requireNonNull(logic));
+        } catch (MVStoreException e) {
+            // The store is discarded on another thread, because the read lock cannot be upgraded.
+            onCorruption(e);
+            throw e;
+        } finally {
+            lock.readLock().unlock();
+        }
+    }
+
+    /** Discards a store with an unreadable page, so that it is rebuilt at the next start. */
+    private void onCorruption(MVStoreException cause) {
+        Thread.ofVirtual()
+                .start(() -> {
+                    lock.writeLock().lock();
+                    try {
+                        discardStore(cause);
+                    } finally {
+                        lock.writeLock().unlock();
+                    }
+                });
+    }
+
+    private static Message message(byte[] bytes) {
+        return Message.valueOf(ByteString.copyFrom(bytes));
+    }
+
+    /**
+     * Starts writing a snapshot in the background, so that lease renewals are not delayed. While a
+     * snapshot is due, Ratis calls this method after every entry. The first call after the file is
+     * complete returns the snapshot's index.
+     */
+    @Override
+    public long takeSnapshot() {
+        var finishedIndex = snapshotExport.takeFinished();
+        if (finishedIndex.isPresent()) {
+            return finishedIndex.get();
+        }
+        if (snapshotExport.isIdle()) {
+            withWriteLock(openStore -> {
+                openStore.compact();
+                snapshotExport.start(openStore.view(), getLastAppliedTermIndex());
+                return openStore;
+            });
+        }
+        return RaftLog.INVALID_LOG_INDEX;
+    }
+
+    @Override
+    public StateMachineStorage getStateMachineStorage() {
+        return snapshots;
+    }
+
+    @Override
+    public void notifyLeaderChanged(RaftGroupMemberId group, RaftPeerId leader) {
+        if (leader != null) {
+            listener.onLeader(leader);
+        }
+    }
+
+    /**
+     * Detects that this voter was removed.
+     * @param allGroups true if the whole server is closing; false if this voter started an election
+     * and the leader replied that the voter is not a member
+     */
+    @Override
+    public void notifyServerShutdown(RoleInfoProto role, boolean allGroups) {
+        if (!allGroups) {
+            voterDirectory.markRemoved();
+            listener.onRemovedFromVoters();
+        }
+    }
+
+    @Override
+    public void notifyLogFailed(Throwable cause, LogEntryProto entry) {
+        listener.onFatal("Cannot write the Raft log", cause);
+    }
+
+    public long newestOffset() {
+        return newestOffset;
+    }
+
+    public int version() {
+        return version;
+    }
+
+    public long generation() {
+        return generation;
+    }
+
+    @Override
+    public void close() throws IOException {
+        snapshotExport.close();
+        lock.writeLock().lock();
+        try {
+            if (store != null && !broken && !store.isClosed()) {
+                store.sync();
+                store.close();
+                storeDirectory.markClosedCleanly();
+            }
+        } finally {
+            lock.writeLock().unlock();
+        }
+    }
+}

@@ -1,0 +1,145 @@
+package dev.belay.persistence.raft.voter;
+
+import dev.belay.os.TimeMark;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Delivers one write to the Raft leader, retrying until the timeout. Attempts to several voters may
+ * overlap. The first successful response is used, because all successful responses are identical.
+ */
+final class PendingWrite {
+    private static final Duration RETRY_DELAY = Duration.ofMillis(30);
+
+    private final JournalClient client;
+    private final byte[] request;
+    private final TimeMark startNanos = TimeMark.now();
+    private final Duration timeout;
+    private final CompletableFuture<byte[]> result = new CompletableFuture<>();
+
+    /** Only a failure of the latest attempt triggers a retry. Guarded by {@code this}. */
+    private int latestAttempt;
+
+    private @Nullable RaftPeerId target;
+    private @Nullable Throwable lastFailure;
+
+    /**
+     * Creates a write without sending it.
+     * @param request a request encoded by {@link VoterRequestHandler}
+     */
+    PendingWrite(JournalClient client, byte[] request, Duration timeout) {
+        this.client = client;
+        this.request = request;
+        this.timeout = timeout;
+    }
+
+    CompletableFuture<byte[]> result() {
+        return result;
+    }
+
+    void start() {
+        client.schedule(timeout, this::onTimeout);
+        client.execute(() -> sendAttempt(client.chooseTarget(null)));
+    }
+
+    private void onTimeout() {
+        var failure = new TimeoutException("No response after " + timeout);
+        synchronized (this) {
+            if (lastFailure != null) {
+                failure.initCause(lastFailure);
+            }
+        }
+        fail(failure);
+    }
+
+    void fail(Throwable failure) {
+        result.completeExceptionally(failure);
+    }
+
+    void onLeaderChanged() {
+        var leader = client.leader();
+        synchronized (this) {
+            if (leader == null || leader.equals(target)) {
+                return;
+            }
+        }
+        client.execute(() -> sendAttempt(leader));
+    }
+
+    private void sendAttempt(RaftPeerId to) {
+        if (result.isDone()) {
+            return;
+        }
+        int attempt;
+        synchronized (this) {
+            attempt = ++latestAttempt;
+            target = to;
+        }
+        client.schedule(
+                client.attemptTimeout(),
+                () -> retryWithNextVoter(attempt, to, new IOException(to + " did not respond"), Duration.ZERO));
+        client.send(to, request)
+                .whenComplete((reply, failure) -> onResponse(attempt, to, reply, failure));
+    }
+
+    private void onResponse(
+            int attempt,
+            RaftPeerId from,
+            @Nullable VoterResponse response,
+            @Nullable Throwable failure) {
+        switch (response) {
+            case VoterResponse.Applied(var content) -> {
+                client.recordQuorumContact();
+                result.complete(content);
+            }
+            case VoterResponse.Failed(var reason) -> fail(new IOException(reason));
+            case VoterResponse.Redirect(var leader, var reason)
+                    when !leader.isEmpty() && !leader.equals(from.toString()) ->
+                    scheduleRetry(attempt, RaftPeerId.valueOf(leader), new IOException(reason), Duration.ZERO);
+            case VoterResponse.Redirect(var _, var reason) ->
+                    scheduleRetry(attempt, client.chooseTargetAfterRefusal(from), new IOException(reason), RETRY_DELAY);
+            case VoterResponse.Read _,
+                    VoterResponse.LocalRead _,
+                    VoterResponse.LogState _,
+                    VoterResponse.Age _ ->
+                    retryWithNextVoter(attempt, from, new IOException("Unexpected response to a write"), RETRY_DELAY);
+            case null ->
+                    retryWithNextVoter(
+                            attempt,
+                            from,
+                            failure != null ? failure : new IOException("No response"),
+                            RETRY_DELAY);
+        }
+    }
+
+    private void retryWithNextVoter(int attempt, RaftPeerId failedVoter, Throwable failure, Duration delay) {
+        scheduleRetry(attempt, client.chooseTarget(failedVoter), failure, delay);
+    }
+
+    /** Schedules an attempt to the given voter, unless a later attempt has already started. */
+    private void scheduleRetry(int attempt, RaftPeerId to, Throwable failure, Duration delay) {
+        synchronized (this) {
+            if (attempt != latestAttempt || result.isDone()) {
+                return;
+            }
+            lastFailure = failure;
+        }
+        var remainingTime = timeout.minus(startNanos.elapsed());
+        if (remainingTime.compareTo(delay) > 0) {
+            client.schedule(delay, () -> retry(attempt, to));
+        }
+    }
+
+    private void retry(int attempt, RaftPeerId to) {
+        synchronized (this) {
+            if (attempt != latestAttempt) {
+                return;
+            }
+        }
+        sendAttempt(to);
+    }
+}

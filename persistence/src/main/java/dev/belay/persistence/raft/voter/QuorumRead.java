@@ -1,0 +1,168 @@
+package dev.belay.persistence.raft.voter;
+
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Performs one linearizable read by querying all voters in parallel. The read succeeds when one
+ * voter has responded as the leader of some term, and a majority has responded with that term or an
+ * older term. This proves that no newer leader had acknowledged a write when the read began. The
+ * proof relies on neither clocks nor cached leadership.
+ *
+ * <p>The majority is counted in the responding leader's {@link VoterConfiguration}, which includes
+ * the previous voters during a change. The voter list in the settings is not used, because it may
+ * be outdated: a group of removed voters could then appear to be a majority.
+ *
+ * <p>The built-in read of Ratis is unsafe here, because the leader contacts a majority only once
+ * per commit index. Between writes it replies from memory, even if it has been replaced while
+ * paused or partitioned. It could then renew the lease of a fenced server (safety.md 8).
+ */
+final class QuorumRead {
+    private static final Duration NO_REPLY_RETRY_DELAY = Duration.ofMillis(500);
+
+    private static final Duration RETRY_DELAY = Duration.ofMillis(30);
+
+    private final JournalClient client;
+    private final byte[] query;
+    private final Duration timeout;
+    private final CompletableFuture<JournalClient.ReadResult> result = new CompletableFuture<>();
+
+    /** Guarded by {@code this}, like the fields below. */
+    private final Map<RaftPeerId, JournalClient.ReadResult> latestResponses = new HashMap<>();
+
+    private final Map<RaftPeerId, Integer> attempts = new HashMap<>();
+    private @Nullable Throwable lastFailure;
+
+    QuorumRead(JournalClient client, byte[] query, Duration timeout) {
+        this.client = client;
+        this.query = query;
+        this.timeout = timeout;
+    }
+
+    CompletableFuture<byte[]> result() {
+        return result.thenApply(JournalClient.ReadResult::reply);
+    }
+
+    /** Returns the voter configuration of the confirmed leader. */
+    CompletableFuture<VoterConfiguration> configuration() {
+        return result.thenApply(JournalClient.ReadResult::configuration);
+    }
+
+    void start() {
+        schedule(timeout, this::onTimeout);
+        client.voters().forEach(voter -> client.execute(() -> sendQuery(voter)));
+    }
+
+    /**
+     * Schedules a task that is canceled when the read completes. Reads are frequent, so leftover
+     * timers would be costly.
+     */
+    private void schedule(Duration delay, Runnable task) {
+        if (!result.isDone()) {
+            var timer = client.schedule(delay, task);
+            result.whenComplete((_, _) -> timer.cancel(false));
+        }
+    }
+
+    private void onTimeout() {
+        var failure =
+                new TimeoutException("No leader confirmed by a quorum responded within " + timeout);
+        synchronized (this) {
+            if (lastFailure != null) {
+                failure.initCause(lastFailure);
+            }
+        }
+        fail(failure);
+    }
+
+    void fail(Throwable failure) {
+        result.completeExceptionally(failure);
+    }
+
+    /** Queries the new leader immediately. */
+    void onLeaderChanged(RaftPeerId leader) {
+        client.execute(() -> sendQuery(leader));
+    }
+
+    private void sendQuery(RaftPeerId voter) {
+        if (result.isDone()) {
+            return;
+        }
+        int attempt;
+        synchronized (this) {
+            attempt = attempts.merge(voter, 1, Integer::sum);
+        }
+        schedule(NO_REPLY_RETRY_DELAY, () -> retry(voter, attempt));
+        client.readResult(voter, query)
+                .whenComplete((response, failure) -> {
+                    if (failure != null) {
+                        onFailure(failure);
+                    } else {
+                        onResponse(voter, response);
+                    }
+                    schedule(RETRY_DELAY, () -> retry(voter, attempt));
+                });
+    }
+
+    /** Queries a voter again, unless a later attempt has already started. */
+    private void retry(RaftPeerId voter, int attempt) {
+        synchronized (this) {
+            if (attempts.getOrDefault(voter, 0) != attempt) {
+                return;
+            }
+        }
+        sendQuery(voter);
+    }
+
+    private synchronized void onFailure(Throwable failure) {
+        lastFailure = failure;
+    }
+
+    private void onResponse(RaftPeerId voter, JournalClient.ReadResult response) {
+        Optional<JournalClient.ReadResult> leaderResponse;
+        synchronized (this) {
+            latestResponses.put(voter, response);
+            leaderResponse = findConfirmedLeader();
+        }
+        if (leaderResponse.isPresent()) {
+            client.recordQuorumContact();
+            result.complete(leaderResponse.get());
+        } else if (response.leaderTerm() > 0) {
+            queryNewVoters(response.configuration());
+        }
+    }
+
+    /** Queries the voters that were unknown to this node when the read began. */
+    private void queryNewVoters(VoterConfiguration configuration) {
+        for (var id : configuration.allVoterIds()) {
+            var voter = RaftPeerId.valueOf(id);
+            boolean isNew;
+            synchronized (this) {
+                isNew = !attempts.containsKey(voter);
+            }
+            if (isNew) {
+                client.execute(() -> retry(voter, 0));
+            }
+        }
+    }
+
+    private Optional<JournalClient.ReadResult> findConfirmedLeader() {
+        return latestResponses.values().stream()
+                .filter(response -> response.leaderTerm() > 0 && isConfirmedByMajority(response))
+                .findFirst();
+    }
+
+    private boolean isConfirmedByMajority(JournalClient.ReadResult leaderResponse) {
+        return leaderResponse.configuration()
+                .isMajority(id -> {
+                    var response = latestResponses.get(RaftPeerId.valueOf(id));
+                    return response != null && response.term() <= leaderResponse.leaderTerm();
+                });
+    }
+}

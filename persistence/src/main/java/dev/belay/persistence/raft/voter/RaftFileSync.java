@@ -1,0 +1,52 @@
+package dev.belay.persistence.raft.voter;
+
+import dev.belay.os.DurableFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+
+/**
+ * Forces Raft files to disk where Ratis relies on their durability but does not sync them itself.
+ */
+final class RaftFileSync {
+    private RaftFileSync() {}
+
+    /** Syncs a directory and all of its contents, if it exists. */
+    static void syncRecursively(Path directory) throws IOException {
+        if (!Files.exists(directory)) {
+            return;
+        }
+        try (var paths = Files.walk(directory)) {
+            for (var path : paths.toList()) {
+                DurableFile.force(path);
+            }
+        }
+    }
+
+    /**
+     * Syncs the open segment at the end of a Raft log. The previous process may have left unflushed
+     * data in the page cache, which Ratis would read back and treat as durable. A plain fsync is
+     * not enough, because the kernel does not retry a write that failed earlier, so the segment is
+     * rewritten.
+     */
+    static void syncOpenSegments(Path logDirectory) throws IOException {
+        if (!Files.exists(logDirectory)) {
+            return;
+        }
+        try (var segments = Files.newDirectoryStream(logDirectory, "log_inprogress_*")) {
+            for (var segment : segments) {
+                var copy = logDirectory.resolve("again_" + segment.getFileName());
+                // Files.copy might create a reflink instead of writing the data again.
+                Files.write(copy, Files.readAllBytes(segment));
+                DurableFile.force(copy);
+                Files.move(
+                        copy,
+                        segment,
+                        StandardCopyOption.ATOMIC_MOVE,
+                        StandardCopyOption.REPLACE_EXISTING);
+            }
+        }
+        DurableFile.force(logDirectory);
+    }
+}

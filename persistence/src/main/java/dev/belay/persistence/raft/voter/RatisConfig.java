@@ -1,0 +1,169 @@
+package dev.belay.persistence.raft.voter;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.UUID;
+import java.util.stream.Stream;
+import org.apache.ratis.RaftConfigKeys;
+import org.apache.ratis.client.RaftClientConfigKeys;
+import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.grpc.GrpcConfigKeys;
+import org.apache.ratis.metrics.MetricRegistries;
+import org.apache.ratis.protocol.RaftGroup;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.server.RaftServerConfigKeys;
+import org.apache.ratis.util.SizeInBytes;
+import org.apache.ratis.util.TimeDuration;
+
+/** Translates {@link JournalSettings} into Apache Ratis configuration. */
+public final class RatisConfig {
+    /**
+     * The Raft group ID, which is the same in every cluster. It is incremented whenever the meaning
+     * of a command changes, so that incompatible voters never share a group. {@link VoterDirectory}
+     * then migrates the existing log to the new ID.
+     */
+    public static final RaftGroupId GROUP =
+            RaftGroupId.valueOf(UUID.fromString("be1a9000-0000-4000-8000-000000000002"));
+
+    /**
+     * The group ID used by Belay's first release and earlier builds. Those builds cannot apply
+     * commands that mark a server as suspect.
+     */
+    static final RaftGroupId LEGACY_GROUP =
+            RaftGroupId.valueOf(UUID.fromString("be1a9000-0000-4000-8000-000000000001"));
+
+    static final int MAX_COMMAND_BYTES = 4 << 20;
+
+    private static final int ENTRY_OVERHEAD_BYTES = 64 << 10;
+
+    static {
+        // Ratis metrics are unused. By default Ratis registers them as MBeans, which slows down
+        // startup.
+        MetricRegistries.global().addReporterRegistration(_ -> {}, _ -> {});
+    }
+
+    private RatisConfig() {}
+
+    static RaftGroup group(JournalSettings settings) {
+        return RaftGroup.valueOf(GROUP, peers(VoterConfiguration.of(settings.voters())));
+    }
+
+    static List<RaftPeer> peers(VoterConfiguration configuration) {
+        return Stream.of(configuration.current(), configuration.previous())
+                .flatMap(voters -> voters.entrySet().stream())
+                .distinct()
+                .sorted(java.util.Map.Entry.comparingByKey())
+                .map(voter ->
+                        RaftPeer.newBuilder()
+                                .setId(voter.getKey())
+                                .setAddress(voter.getValue())
+                                .build())
+                .toList();
+    }
+
+    static RaftProperties clientProperties(JournalSettings settings) {
+        var properties = new RaftProperties();
+        RaftClientConfigKeys.Rpc.setRequestTimeout(properties, toTimeDuration(settings.attemptTimeout()));
+        GrpcConfigKeys.setMessageSizeMax(properties, SizeInBytes.valueOf(2L * MAX_COMMAND_BYTES));
+        return properties;
+    }
+
+    static RaftProperties serverProperties(JournalSettings settings, String host, int port) {
+        var properties = clientProperties(settings);
+        RaftConfigKeys.Rpc.setType(properties, new VoterRpc());
+        GrpcConfigKeys.Server.setHost(properties, host);
+        GrpcConfigKeys.Server.setPort(properties, port);
+        RaftServerConfigKeys.setStorageDir(properties, List.of(settings.directory().resolve("raft").toFile()));
+        configureElections(properties, settings);
+        configureLog(properties);
+        // If a restarting voter refuses the leader's first connection, the leader still waits for
+        // replies to the snapshot chunks that it has sent. The wait is the product of these two
+        // settings, by default 24 s.
+        GrpcConfigKeys.Server.setInstallSnapshotRequestElementLimit(properties, 4);
+        GrpcConfigKeys.Server.setInstallSnapshotRequestTimeout(properties, millis(1000));
+        RaftServerConfigKeys.Snapshot.setAutoTriggerEnabled(properties, true);
+        RaftServerConfigKeys.Snapshot.setAutoTriggerThreshold(properties, settings.snapshotThreshold());
+        RaftServerConfigKeys.Snapshot.setRetentionFileNum(properties, 2);
+        RaftServerConfigKeys.Log.setPurgeUptoSnapshotIndex(properties, true);
+        RaftServerConfigKeys.Log.setPurgeGap(properties, (int) Math.min(1024, settings.snapshotThreshold()));
+        configureThreads(properties);
+        return properties;
+    }
+
+    /**
+     * Uses fixed pools, because the cached pools of Ratis 3.3.0 run only one thread regardless of
+     * their configured size. One request's disk I/O would then block all other requests.
+     */
+    private static void configureThreads(RaftProperties properties) {
+        RaftServerConfigKeys.ThreadPool.setServerCached(properties, false);
+        RaftServerConfigKeys.ThreadPool.setServerSize(properties, 8);
+        RaftServerConfigKeys.ThreadPool.setClientCached(properties, false);
+        RaftServerConfigKeys.ThreadPool.setClientSize(properties, 4);
+        GrpcConfigKeys.Server.setAsyncRequestThreadPoolCached(properties, false);
+        GrpcConfigKeys.Server.setAsyncRequestThreadPoolSize(properties, 4);
+        // This pool only opens and closes groups, and there is a single group.
+        RaftServerConfigKeys.ThreadPool.setProxySize(properties, 1);
+    }
+
+    private static void configureElections(RaftProperties properties, JournalSettings settings) {
+        var min = toTimeDuration(settings.electionTimeoutMin());
+        var max = toTimeDuration(settings.electionTimeoutMax());
+        RaftServerConfigKeys.Rpc.setTimeoutMin(properties, min);
+        RaftServerConfigKeys.Rpc.setTimeoutMax(properties, max);
+        useNormalFirstElection(properties, settings);
+        long maxMillis = settings.electionTimeoutMax().toMillis();
+        RaftServerConfigKeys.Rpc.setSleepTime(properties, millis(Math.max(10, maxMillis / 12)));
+        RaftServerConfigKeys.Rpc.setRequestTimeout(properties, millis(2 * maxMillis));
+        // A leader steps down after this long without a majority, so that clients try another
+        // voter.
+        RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(properties, millis(2 * maxMillis));
+    }
+
+    private static void configureLog(RaftProperties properties) {
+        // With this option enabled, Ratis 3.3.0 drops an incoming batch as a duplicate if it starts
+        // at the same index as the batch being written, even if their entries differ. The voter
+        // would then acknowledge entries that it does not have. One failed append would also cause
+        // all other appends to fail.
+        RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
+        RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf("8MB"));
+        RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf("1MB"));
+        // The leader's backoff for an unreachable voter. The default reaches 7 s, during which a
+        // returning voter receives nothing.
+        RaftServerConfigKeys.Log.Appender.setRetryPolicy(properties, "1ms,10, 200ms,10, 500ms,1000000000");
+        RaftServerConfigKeys.Log.Appender.setBufferByteLimit(
+                properties, SizeInBytes.valueOf(MAX_COMMAND_BYTES + ENTRY_OVERHEAD_BYTES));
+        // A snapshot chunk must fit into a message, and the default of 16 MB is too large.
+        RaftServerConfigKeys.Log.Appender.setSnapshotChunkSizeMax(properties, SizeInBytes.valueOf("1MB"));
+        RaftServerConfigKeys.Log.setWriteBufferSize(
+                properties, SizeInBytes.valueOf(MAX_COMMAND_BYTES + 2L * ENTRY_OVERHEAD_BYTES));
+        // Entries are cached for followers that are a little behind; the default keeps 200 MB.
+        RaftServerConfigKeys.Log.setSegmentCacheNumMax(properties, 2);
+        RaftServerConfigKeys.Log.setSegmentCacheSizeMax(properties, SizeInBytes.valueOf("16MB"));
+    }
+
+    /**
+     * Delays a new voter's first election, so that the leader has time to add it to the group. The
+     * cost is that the cluster stays leaderless for this long if no other voter can win an
+     * election.
+     */
+    static void delayFirstElection(RaftProperties properties) {
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(10_000));
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(12_000));
+    }
+
+    static void useNormalFirstElection(RaftProperties properties, JournalSettings settings) {
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, toTimeDuration(settings.electionTimeoutMin()));
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, toTimeDuration(settings.electionTimeoutMax()));
+    }
+
+    private static TimeDuration toTimeDuration(Duration duration) {
+        return millis(duration.toMillis());
+    }
+
+    private static TimeDuration millis(long millis) {
+        return TimeDuration.valueOf(millis, MILLISECONDS);
+    }
+}

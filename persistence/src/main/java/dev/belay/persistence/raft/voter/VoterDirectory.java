@@ -1,0 +1,156 @@
+package dev.belay.persistence.raft.voter;
+
+import dev.belay.os.Directories;
+import dev.belay.os.DurableFile;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Manages a voter's directory: its Raft log, its store, and marker files that affect its next
+ * start.
+ */
+final class VoterDirectory {
+    private static final Logger LOG = LoggerFactory.getLogger(VoterDirectory.class);
+
+    private final Path directory;
+    private final VoterAges ages;
+
+    VoterDirectory(Path directory) {
+        this.directory = directory;
+        ages = new VoterAges(directory.resolve("voters-ages"));
+    }
+
+    VoterAges ages() {
+        return ages;
+    }
+
+    Path storeDirectory() {
+        return directory.resolve("store");
+    }
+
+    private Path raftDirectory() {
+        return raftDirectory(RatisConfig.GROUP);
+    }
+
+    private Path raftDirectory(RaftGroupId group) {
+        return directory.resolve("raft").resolve(group.getUuid().toString());
+    }
+
+    /**
+     * Moves a log written by an older Belay version to the directory of the current Raft group ID.
+     * The older version can no longer use the log afterward.
+     */
+    void migrateLegacyLog() throws IOException {
+        var legacyDirectory = raftDirectory(RatisConfig.LEGACY_GROUP);
+        if (Files.exists(legacyDirectory) && !Files.exists(raftDirectory())) {
+            Files.move(legacyDirectory, raftDirectory(), StandardCopyOption.ATOMIC_MOVE);
+            LOG.info("Migrated the cluster log in {} from an earlier version", directory);
+        }
+    }
+
+    Path logDirectory() {
+        return raftDirectory().resolve("current");
+    }
+
+    boolean hasLog() {
+        return Files.exists(logDirectory().resolve("raft-meta"));
+    }
+
+    /** Deletes an obsolete log and the remnants of an interrupted start. */
+    void deleteLeftovers() throws IOException {
+        if (!hasLog() || Files.exists(obsoleteMarker())) {
+            // A store is invalid without its log, and a partly initialized log holds no entries.
+            Directories.delete(storeDirectory());
+            Directories.delete(raftDirectory());
+            Files.deleteIfExists(rollbackMarker());
+            Files.deleteIfExists(obsoleteMarker());
+        }
+        // Ratis never deletes incompletely received snapshots.
+        Directories.delete(raftDirectory().resolve("tmp"));
+    }
+
+    /** Assigns the directory to a voter ID, discarding any data stored under a different ID. */
+    void assignTo(String id) throws IOException {
+        var ownerFile = directory.resolve("voter-id");
+        if (Files.exists(ownerFile) && !Files.readString(ownerFile).strip().equals(id)) {
+            markLogObsolete();
+            deleteLeftovers();
+            clearResyncMarker();
+        }
+        DurableFile.write(ownerFile, id);
+    }
+
+    /** Returns whether a rollback was detected and the log has not been discarded yet. */
+    boolean wasRolledBack() {
+        return Files.exists(rollbackMarker());
+    }
+
+    /** Records a rollback durably, because the check might not detect it again after a restart. */
+    void markRolledBack() throws IOException {
+        DurableFile.write(rollbackMarker(), "");
+    }
+
+    private Path rollbackMarker() {
+        return directory.resolve("was-set-back");
+    }
+
+    /**
+     * Marks the log for deletion at the next start. The voter must already have been removed from
+     * the Raft configuration.
+     */
+    void markLogObsolete() throws IOException {
+        DurableFile.write(obsoleteMarker(), "");
+    }
+
+    private Path obsoleteMarker() {
+        return directory.resolve("log-is-obsolete");
+    }
+
+    /**
+     * Returns whether this voter started with an empty log and is not yet back in the Raft
+     * configuration.
+     */
+    boolean isResyncing() {
+        return Files.exists(resyncMarker());
+    }
+
+    void markResyncing() throws IOException {
+        Files.createDirectories(directory);
+        Files.writeString(resyncMarker(), "");
+    }
+
+    void clearResyncMarker() throws IOException {
+        Files.deleteIfExists(resyncMarker());
+    }
+
+    private Path resyncMarker() {
+        return directory.resolve("begins-anew");
+    }
+
+    /**
+     * Records that the voter was removed from the Raft configuration although it still has its
+     * data. At the next start, this marker delays the voter's first election so that it has time to
+     * rejoin. Ratis shuts down a non-member that starts an election.
+     */
+    void markRemoved() {
+        try {
+            Files.writeString(removedMarker(), "");
+        } catch (IOException e) {
+            LOG.warn("Cannot record that this node was removed from the voters", e);
+        }
+    }
+
+    /** Deletes the marker written by {@link #markRemoved}, and returns whether it existed. */
+    boolean consumeRemovedMarker() throws IOException {
+        return Files.deleteIfExists(removedMarker());
+    }
+
+    private Path removedMarker() {
+        return directory.resolve("was-not-counted");
+    }
+}

@@ -1,0 +1,385 @@
+package dev.belay.persistence.raft.voter;
+
+import dev.belay.persistence.raft.codec.CommandCodec;
+import dev.belay.persistence.raft.codec.WireReader;
+import dev.belay.persistence.raft.codec.WireWriter;
+import dev.belay.persistence.raft.store.JournalReply;
+import dev.belay.persistence.raft.store.ReplyCodec;
+import dev.belay.os.Failures;
+import dev.belay.persistence.raft.codec.WireReader.MalformedException;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+import org.apache.ratis.proto.RaftProtos.RaftClientRequestProto.TypeCase;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.Message;
+import org.apache.ratis.protocol.RaftClientReply;
+import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.protocol.SetConfigurationRequest;
+import org.apache.ratis.protocol.exceptions.NotLeaderException;
+import org.apache.ratis.protocol.exceptions.StateMachineException;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+
+/**
+ * Handles the reads and writes that a voter receives from the local node or from other nodes. The
+ * static methods encode these requests.
+ *
+ * <p>Every request is sent as a Ratis "stale read", because any voter accepts that request type. A
+ * native Ratis write to a follower would close the connection and fail all requests on it. This
+ * class returns an ordinary redirect response instead.
+ */
+public final class VoterRequestHandler {
+    private static final byte READ = 1;
+    private static final byte WRITE = 2;
+    private static final byte LOCAL_READ = 3;
+    private static final byte ADD_VOTER = 4;
+    private static final byte REMOVE_VOTER = 5;
+    private static final byte LOG_STATE = 6;
+    private static final byte AGE = 7;
+    private static final byte CONFIGURATION = 8;
+    private static final String UNKNOWN_REQUEST_MESSAGE = "Unknown kind of request ";
+
+    private final RaftServer server;
+    private final UnaryOperator<byte[]> localQuery;
+    private final LongSupplier appliedIndex;
+    private final BooleanSupplier isInactive;
+    private final VoterAges ages;
+    private final Executor executor = Executors.newVirtualThreadPerTaskExecutor();
+    private final ClientId clientId = ClientId.randomId();
+    private final AtomicLong callIds = new AtomicLong();
+
+    /**
+     * Creates a handler.
+     * @param localQuery runs a query against this voter's copy of the journal
+     * @param appliedIndex supplies the index of the last entry in that copy
+     * @param isInactive whether this voter must not count toward a majority, because it may have
+     * lost data
+     * @param ages the counters with which voters detect rollbacks
+     */
+    VoterRequestHandler(
+            RaftServer server,
+            UnaryOperator<byte[]> localQuery,
+            LongSupplier appliedIndex,
+            BooleanSupplier isInactive,
+            VoterAges ages) {
+        this.server = server;
+        this.localQuery = localQuery;
+        this.appliedIndex = appliedIndex;
+        this.isInactive = isInactive;
+        this.ages = ages;
+    }
+
+    static byte[] read(byte[] query) {
+        return encodeRequest(READ, query);
+    }
+
+    static byte[] write(byte[] command) {
+        return encodeRequest(WRITE, command);
+    }
+
+    static byte[] localRead(byte[] query) {
+        return encodeRequest(LOCAL_READ, query);
+    }
+
+    static byte[] logState(byte[] query) {
+        return encodeRequest(LOG_STATE, query);
+    }
+
+    /** Encodes a request to add the given voter to the Raft configuration. */
+    static byte[] changeVoters(String voter, String address) {
+        return encodeRequest(ADD_VOTER, new WireWriter().text(voter).text(address).toBytes());
+    }
+
+    /** Encodes a request to remove the given voter from the Raft configuration. */
+    public static byte[] removeVoter(String voter) {
+        return encodeRequest(REMOVE_VOTER, new WireWriter().text(voter).toBytes());
+    }
+
+    /** Encodes a request for a voter's Raft configuration. Used only with dynamic membership. */
+    static byte[] configuration() {
+        return encodeRequest(CONFIGURATION, new byte[0]);
+    }
+
+    /** Encodes a configuration request to which only the voter with the given ID responds. */
+    static byte[] configuration(String voter) {
+        return encodeRequest(CONFIGURATION, voter.getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Returns the ID of the only voter that may respond, or an empty ID if any voter may. */
+    static ByteString addressee(RaftClientRequest request) {
+        if (!request.is(TypeCase.STALEREAD)) {
+            return ByteString.EMPTY;
+        }
+        var content = request.getMessage().getContent();
+        return !content.isEmpty() && content.byteAt(0) == CONFIGURATION
+                ? content.substring(1)
+                : ByteString.EMPTY;
+    }
+
+    /** Encodes a voter's report of its age counter. See {@link VoterAges}. */
+    static byte[] reportAge(String voter, long age) {
+        return encodeRequest(AGE, new WireWriter().text(voter).i64(age).toBytes());
+    }
+
+    /**
+     * Returns whether the request failed because the receiver runs an older version that does not
+     * support it.
+     */
+    static boolean isUnknownRequestError(Throwable failure) {
+        return Stream.iterate(failure, Objects::nonNull, Throwable::getCause)
+                .anyMatch(cause -> String.valueOf(cause.getMessage()).contains(UNKNOWN_REQUEST_MESSAGE));
+    }
+
+    private static byte[] encodeRequest(byte kind, byte[] content) {
+        var bytes = new byte[content.length + 1];
+        bytes[0] = kind;
+        System.arraycopy(content, 0, bytes, 1, content.length);
+        return bytes;
+    }
+
+    CompletableFuture<VoterResponse> handle(ByteString request) {
+        if (request.isEmpty()) {
+            return CompletableFuture.failedFuture(new IllegalArgumentException("Empty request"));
+        }
+        var content = request.substring(1);
+        return switch (request.byteAt(0)) {
+            case READ ->
+                    isInactive.getAsBoolean() && !division().getInfo().isLeader()
+                            ? inactiveFailure()
+                            : CompletableFuture.completedFuture(onRead(content.toByteArray()));
+            case WRITE -> write(content);
+            case LOCAL_READ ->
+                    CompletableFuture.completedFuture(
+                            new VoterResponse.LocalRead(localQuery.apply(content.toByteArray())));
+            case LOG_STATE -> onLogStateQuery(content.toByteArray());
+            case ADD_VOTER -> addVoter(new WireReader(content.toByteArray()));
+            case REMOVE_VOTER -> removeVoter(new WireReader(content.toByteArray()));
+            case AGE -> onAgeReport(new WireReader(content.toByteArray()));
+            case CONFIGURATION -> {
+                var out = new WireWriter();
+                VoterConfiguration.of(division().getRaftConf()).write(out);
+                yield CompletableFuture.completedFuture(new VoterResponse.LocalRead(out.toBytes()));
+            }
+            default ->
+                    CompletableFuture.failedFuture(
+                            new IllegalArgumentException(UNKNOWN_REQUEST_MESSAGE + request.byteAt(0)));
+        };
+    }
+
+    /**
+     * Serves a quorum read. The leader term is read before the query runs, so the result includes
+     * everything that this leader has acknowledged. The term comes from the leader state, because a
+     * leader that is stepping down may already have a newer current term.
+     */
+    private VoterResponse onRead(byte[] query) {
+        long term = leaderTerm();
+        boolean wantsVoters = ReadWithVotersCodec.isRequest(query);
+        var reply =
+                term == 0
+                        ? new byte[0]
+                        : localQuery.apply(wantsVoters ? ReadWithVotersCodec.decodeRequest(query) : query);
+        if (term > 0 && wantsVoters) {
+            var configuration = VoterConfiguration.of(division().getRaftConf());
+            // Recheck leadership, because a follower's configuration may be outdated or come from
+            // another leader.
+            if (leaderTerm() == term) {
+                reply = ReadWithVotersCodec.encodeResponse(configuration, reply);
+            } else {
+                term = 0;
+                reply = new byte[0];
+            }
+        }
+        var info = division().getInfo();
+        var leader = info.getLeaderId();
+        return new VoterResponse.Read(
+                info.getCurrentTerm(), term, leader == null ? "" : leader.toString(), reply);
+    }
+
+    /** Returns the term in which this voter is a ready leader, or 0 if it is not. */
+    private long leaderTerm() {
+        var info = division().getInfo();
+        var role = info.getRoleInfoProto();
+        return role.hasLeaderInfo() && info.isLeaderReady() ? role.getLeaderInfo().getTerm() : 0;
+    }
+
+    private static CompletableFuture<VoterResponse> inactiveFailure() {
+        return CompletableFuture.failedFuture(
+                new IllegalStateException(
+                        "This voter is inactive: its data was rolled back, or the rollback check is still pending"));
+    }
+
+    /**
+     * Reads the applied index before running the query, so that the result reflects at least that
+     * index.
+     */
+    private CompletableFuture<VoterResponse> onLogStateQuery(byte[] query) {
+        if (isInactive.getAsBoolean()) {
+            return inactiveFailure();
+        }
+        long lastApplied = appliedIndex.getAsLong();
+        long lastLogIndex = division().getRaftLog().getNextIndex() - 1;
+        return CompletableFuture.completedFuture(
+                new VoterResponse.LogState(lastApplied, lastLogIndex, localQuery.apply(query)));
+    }
+
+    private CompletableFuture<VoterResponse> onAgeReport(WireReader in) {
+        var voter = in.text();
+        long reportedAge = in.i64();
+        return CompletableFuture.supplyAsync(
+                () -> {
+                    try {
+                        long recordedAge = ages.get(voter);
+                        ages.advanceTo(voter, reportedAge);
+                        return new VoterResponse.Age(recordedAge);
+                    } catch (IOException e) {
+                        throw new UncheckedIOException(e);
+                    }
+                },
+                executor);
+    }
+
+    private RaftServer.Division division() {
+        try {
+            return server.getDivision(RatisConfig.GROUP);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /**
+     * Submits a command. A leader validates it first, because an undecodable entry would make the
+     * voters exit.
+     */
+    private CompletableFuture<VoterResponse> write(ByteString command) {
+        if (division().getInfo().isLeader()) {
+            try {
+                CommandCodec.decode(command.toByteArray());
+            } catch (MalformedException e) {
+                var rejection = new JournalReply.Malformed(String.valueOf(e.getMessage()));
+                return CompletableFuture.completedFuture(
+                        new VoterResponse.Applied(ReplyCodec.encode(rejection)));
+            }
+        }
+        var request =
+                RaftClientRequest.newBuilder()
+                        .setClientId(clientId)
+                        .setServerId(server.getId())
+                        .setGroupId(RatisConfig.GROUP)
+                        .setCallId(callIds.incrementAndGet())
+                        .setMessage(Message.valueOf(command))
+                        .setType(RaftClientRequest.writeRequestType())
+                        .build();
+        // This code runs in a small Ratis thread pool, so it must not block on another thread of
+        // that pool.
+        return CompletableFuture.supplyAsync(() -> submit(request), executor)
+                .thenCompose(reply -> reply)
+                .handle(VoterRequestHandler::toResponse);
+    }
+
+    private CompletableFuture<RaftClientReply> submit(RaftClientRequest request) {
+        try {
+            return server.submitClientRequestAsync(request);
+        } catch (IOException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    private CompletableFuture<VoterResponse> addVoter(WireReader in) {
+        var voter =
+                RaftPeer.newBuilder()
+                        .setId(RaftPeerId.valueOf(in.text()))
+                        .setAddress(in.text())
+                        .build();
+        var currentVoters = currentVoters();
+        boolean isMember = currentVoters.stream().anyMatch(peer -> peer.getId().equals(voter.getId()));
+        return configure(
+                currentVoters,
+                isMember ? currentVoters : Stream.concat(currentVoters.stream(), Stream.of(voter)).toList());
+    }
+
+    private CompletableFuture<VoterResponse> removeVoter(WireReader in) {
+        var voter = RaftPeerId.valueOf(in.text());
+        var currentVoters = currentVoters();
+        return configure(
+                currentVoters, currentVoters.stream().filter(peer -> !peer.getId().equals(voter)).toList());
+    }
+
+    private List<RaftPeer> currentVoters() {
+        return List.copyOf(division().getRaftConf().getCurrentPeers());
+    }
+
+    /**
+     * Replaces the Raft configuration. This voter must be the leader.
+     * @param to the new voters' addresses, by Raft ID
+     */
+    CompletableFuture<VoterResponse> changeVoters(VoterConfiguration from, Map<String, String> to) {
+        return configure(
+                RatisConfig.peers(VoterConfiguration.of(from.current())),
+                RatisConfig.peers(VoterConfiguration.of(to)));
+    }
+
+    /**
+     * Submits a configuration change. An unchanged configuration is submitted too, because only the
+     * leader can tell whether it is committed.
+     */
+    private CompletableFuture<VoterResponse> configure(List<RaftPeer> from, List<RaftPeer> to) {
+        var request =
+                new SetConfigurationRequest(
+                        clientId,
+                        server.getId(),
+                        RatisConfig.GROUP,
+                        callIds.incrementAndGet(),
+                        SetConfigurationRequest.Arguments.newBuilder()
+                                .setMode(SetConfigurationRequest.Mode.COMPARE_AND_SET)
+                                .setServersInCurrentConf(from)
+                                .setServersInNewConf(to)
+                                .build());
+        return CompletableFuture.supplyAsync(() -> submit(request), executor)
+                .thenCompose(reply -> reply)
+                .handle(VoterRequestHandler::toResponse);
+    }
+
+    private CompletableFuture<RaftClientReply> submit(SetConfigurationRequest request) {
+        try {
+            return server.setConfigurationAsync(request);
+        } catch (IOException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    private static VoterResponse toResponse(
+            @org.jspecify.annotations.Nullable RaftClientReply reply,
+            @org.jspecify.annotations.Nullable Throwable failure) {
+        if (reply != null && reply.isSuccess()) {
+            // The reply to a configuration change has no message.
+            var message = reply.getMessage();
+            return new VoterResponse.Applied(
+                    message == null ? new byte[0] : message.getContent().toByteArray());
+        }
+        var cause =
+                failure != null
+                        ? Failures.unwrap(failure)
+                        : reply == null ? null : reply.getException();
+        return switch (cause) {
+            case StateMachineException stateMachineFailure -> new VoterResponse.Failed(stateMachineFailure.toString());
+            case NotLeaderException notLeader when notLeader.getSuggestedLeader() != null ->
+                    new VoterResponse.Redirect(
+                            notLeader.getSuggestedLeader().getId().toString(), notLeader.toString());
+            case null, default -> new VoterResponse.Redirect("", Objects.toString(cause));
+        };
+    }
+}

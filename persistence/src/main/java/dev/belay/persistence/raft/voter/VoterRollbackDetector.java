@@ -1,0 +1,179 @@
+package dev.belay.persistence.raft.voter;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects that this Raft voter's directory was rolled back, for example by restoring a backup or a
+ * machine snapshot. The log then looks intact but lacks entries that the voter has acknowledged.
+ * Those entries would be lost if the voter helped to elect a leader that also lacks them.
+ *
+ * <p>A participating voter periodically increments a counter, its <em>age</em>, and reports it to
+ * the other voters ({@link VoterAges}). After a rollback, its age is lower than the value that they
+ * have recorded. A starting voter therefore participates only after a majority, including itself,
+ * has checked its age. The wait costs no availability, because Raft needs a majority anyway. A
+ * rollback goes undetected if it only undoes changes made after the last report to that majority.
+ */
+final class VoterRollbackDetector {
+    private static final Logger LOG = LoggerFactory.getLogger(VoterRollbackDetector.class);
+
+    /** Each increment costs a disk write on every voter. */
+    static final Duration AGE_INCREMENT_INTERVAL = Duration.ofSeconds(30);
+
+    private static final Duration RETRY_DELAY = Duration.ofMillis(100);
+
+    /**
+     * Added to the recorded age when a voter starts over, because an unreachable voter may have
+     * recorded a slightly higher age.
+     */
+    private static final long NEW_VOTER_AGE_MARGIN = 1000;
+
+    private final JournalClient client;
+    private final VoterAges ages;
+    private final String localVoterId;
+    private final boolean isNew;
+    private final boolean hasDynamicVoters;
+    private final Runnable onRollback;
+    private final Set<RaftPeerId> contactedVoters = ConcurrentHashMap.newKeySet();
+    private final Set<RaftPeerId> respondedVoters = ConcurrentHashMap.newKeySet();
+    private final CompletableFuture<Void> verified = new CompletableFuture<>();
+    private volatile boolean isRolledBack;
+
+    /**
+     * Creates a detector.
+     * @param isNew whether the voter may start with an empty directory. It then takes its age from
+     * the other voters' records.
+     * @param onRollback called, possibly more than once, when a rollback is detected
+     */
+    VoterRollbackDetector(
+            JournalClient client,
+            VoterAges ages,
+            String localVoterId,
+            boolean isNew,
+            boolean hasDynamicVoters,
+            Runnable onRollback) {
+        this.client = client;
+        this.ages = ages;
+        this.localVoterId = localVoterId;
+        this.isNew = isNew;
+        this.hasDynamicVoters = hasDynamicVoters;
+        this.onRollback = onRollback;
+    }
+
+    /**
+     * Starts the check. The periodic increments begin only after the check passes, because a
+     * rolled-back voter could otherwise catch up with its recorded age while waiting for responses.
+     * They continue until the client closes.
+     * @return a future that completes when a majority has responded and no rollback was detected
+     */
+    CompletableFuture<Void> start() {
+        contactNewVoters();
+        completeIfMajority();
+        return verified.thenRun(this::incrementAge);
+    }
+
+    /**
+     * Contacts each voter that has not been contacted yet. With dynamic membership, new voters can
+     * appear at any time.
+     */
+    private void contactNewVoters() {
+        client.otherVoters().stream().filter(contactedVoters::add).forEach(this::sendAgeWithRetry);
+    }
+
+    private void incrementAge() {
+        if (isRolledBack) {
+            return;
+        }
+        client.schedule(AGE_INCREMENT_INTERVAL, this::incrementAge);
+        try {
+            ages.advanceTo(localVoterId, ages.get(localVoterId) + 1);
+            // Voters that have never responded are still covered by the retry loop.
+            for (var peer : client.otherVoters()) {
+                if (respondedVoters.contains(peer)) {
+                    sendAge(peer, ages.get(localVoterId));
+                }
+            }
+            contactNewVoters();
+        } catch (IOException e) {
+            LOG.warn("Cannot save this voter's age counter; retrying", e);
+        }
+    }
+
+    private void sendAgeWithRetry(RaftPeerId peer) {
+        if (isRolledBack) {
+            return;
+        }
+        try {
+            long age = ages.get(localVoterId);
+            var _ =
+                    sendAge(peer, age)
+                            .whenComplete((_, failure) -> {
+                                if (failure != null) {
+                                    client.schedule(RETRY_DELAY, () -> sendAgeWithRetry(peer));
+                                } else if (hasAgeIncreasedSince(age)) {
+                                    sendAgeWithRetry(peer);
+                                }
+                            });
+        } catch (IOException e) {
+            verified.completeExceptionally(e);
+        }
+    }
+
+    private boolean hasAgeIncreasedSince(long sentAge) {
+        try {
+            return ages.get(localVoterId) > sentAge;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /**
+     * Sends the age. With dynamic membership, first fetches the peer's voter configuration, which
+     * may be newer.
+     */
+    private CompletableFuture<Void> sendAge(RaftPeerId peer, long age) {
+        return (hasDynamicVoters
+                        ? client.fetchConfiguration(peer)
+                        : CompletableFuture.<Void>completedFuture(null))
+                .thenCompose(_ -> client.exchangeAge(peer, localVoterId, age))
+                .thenAccept(recordedAge -> onResponse(peer, recordedAge));
+    }
+
+    private void onResponse(RaftPeerId peer, long recordedAge) {
+        try {
+            // Compare with the current age, because responses can arrive out of order.
+            long age = ages.get(localVoterId);
+            if (recordedAge > age && !isNew) {
+                LOG.error(
+                        "Rollback detected: {} last saw this voter's age counter at {}, but the value on disk is {}",
+                        peer,
+                        recordedAge,
+                        age);
+                isRolledBack = true;
+                onRollback.run();
+                return;
+            }
+            if (recordedAge > age) {
+                ages.advanceTo(localVoterId, recordedAge + NEW_VOTER_AGE_MARGIN);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException("Cannot read or save this voter's age counter", e);
+        }
+        respondedVoters.add(peer);
+        contactNewVoters();
+        completeIfMajority();
+    }
+
+    private void completeIfMajority() {
+        if (!isRolledBack && client.isMajorityWithSelf(respondedVoters)) {
+            verified.complete(null);
+        }
+    }
+}

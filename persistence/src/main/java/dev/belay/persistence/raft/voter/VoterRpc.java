@@ -1,0 +1,260 @@
+package dev.belay.persistence.raft.voter;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import org.apache.ratis.conf.Parameters;
+import org.apache.ratis.grpc.GrpcFactory;
+import org.apache.ratis.grpc.server.GrpcLogAppender;
+import org.apache.ratis.grpc.server.GrpcServicesImpl;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.rpc.RpcType;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.RaftServerRpc;
+import org.apache.ratis.server.ServerFactory;
+import org.apache.ratis.server.leader.FollowerInfo;
+import org.apache.ratis.server.leader.LeaderState;
+import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.server.raftlog.RaftLog;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Wraps the gRPC transport of Ratis, so that requests pass through {@link DurableAppends} and
+ * {@link VotingPermit}. Ratis instantiates this class by name.
+ */
+final class VoterRpc implements RpcType {
+    @Override
+    public String name() {
+        return VoterRpc.class.getName();
+    }
+
+    private static final String PERMIT_KEY = "belay.voice";
+    private static final String INACTIVE_MESSAGE =
+            "This voter is inactive until it has verified that its data was not rolled back";
+
+    /** The {@link RaftServer} methods that handle requests between voters. */
+    private static final Set<String> RAFT_PROTOCOL_METHODS =
+            Set.of(
+                    "requestVote",
+                    "appendEntries",
+                    "appendEntriesAsync",
+                    "installSnapshot",
+                    "startLeaderElection",
+                    "readIndexAsync");
+
+    /** Returns the parameters that a Raft server needs to use this transport. */
+    static Parameters parameters(VotingPermit permit) {
+        var parameters = new Parameters();
+        parameters.put(PERMIT_KEY, permit, VotingPermit.class);
+        return parameters;
+    }
+
+    @Override
+    public ServerFactory newFactory(Parameters parameters) {
+        return new Factory(
+                new GrpcFactory(parameters), parameters.getNonNull(PERMIT_KEY, VotingPermit.class));
+    }
+
+    private final class Factory implements ServerFactory {
+        private final GrpcFactory grpc;
+        private final VotingPermit permit;
+        private volatile @Nullable GrpcServicesImpl services;
+
+        private Factory(GrpcFactory grpc, VotingPermit permit) {
+            this.grpc = grpc;
+            this.permit = permit;
+        }
+
+        @Override
+        public LogAppender newLogAppender(
+                RaftServer.Division server, LeaderState leader, FollowerInfo follower) {
+            return new Appender(server, leader, follower);
+        }
+
+        @Override
+        public RaftServerRpc newRaftServerRpc(RaftServer server) {
+            var grpcServices = (GrpcServicesImpl) grpc.newRaftServerRpc(withInterceptor(server, permit));
+            services = grpcServices;
+            return guardVoteRequests(grpcServices);
+        }
+
+        @Override
+        public RpcType getRpcType() {
+            return VoterRpc.this;
+        }
+
+        /** Blocks outgoing vote requests unless this voter is permitted to participate. */
+        private RaftServerRpc guardVoteRequests(GrpcServicesImpl grpcServices) {
+            return proxy(
+                    RaftServerRpc.class,
+                    (_, method, arguments) -> {
+                        if (method.getName().equals("requestVote") && !permit.isGranted()) {
+                            throw new IOException(INACTIVE_MESSAGE);
+                        }
+                        return call(grpcServices, method, arguments);
+                    });
+        }
+
+        /**
+         * Avoids a busy loop. While it has no connection to a follower, the default appender of
+         * Ratis 3.3.0 spins until the next heartbeat is due. The leader would therefore saturate a
+         * CPU during a failover.
+         */
+        private final class Appender extends GrpcLogAppender {
+            private Appender(
+                    RaftServer.Division server, LeaderState leader, FollowerInfo follower) {
+                super(server, leader, follower);
+            }
+
+            @Override
+            public boolean shouldSendAppendEntries() {
+                return hasAppendEntries() || getHeartbeatWaitTimeMs() <= 0;
+            }
+
+            /**
+             * Returns the unwrapped services. The inherited method casts to {@code
+             * GrpcServicesImpl}, which would fail for the proxy.
+             */
+            @Override
+            public GrpcServicesImpl getServerRpc() {
+                return Objects.requireNonNull(services);
+            }
+        }
+    }
+
+    static RaftServer withInterceptor(RaftServer server, VotingPermit permit) {
+        return proxy(RaftServer.class, new RequestInterceptor(server, new DurableAppends(durableStateOf(server)), permit));
+    }
+
+    private static <T> T proxy(Class<T> type, InvocationHandler handler) {
+        return type.cast(
+                Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
+    }
+
+    private static @Nullable Object call(
+            Object target, Method method, Object @Nullable [] arguments) throws Throwable {
+        try {
+            return method.invoke(target, arguments);
+        } catch (InvocationTargetException e) {
+            throw e.getCause();
+        }
+    }
+
+    private static DurableAppends.Voter durableStateOf(RaftServer server) {
+        return new DurableAppends.Voter() {
+            @Override
+            public long flushedIndex() {
+                try {
+                    return server.getDivision(RatisConfig.GROUP).getRaftLog().getFlushIndex();
+                } catch (IOException e) {
+                    throw new UncheckedIOException(e);
+                }
+            }
+
+            @Override
+            public boolean isInTerm(long term) throws IOException {
+                var division = server.getDivision(RatisConfig.GROUP);
+                return division.getInfo().getCurrentTerm() == term
+                        && division.getRaftLog().loadMetadata().getTerm() >= term;
+            }
+        };
+    }
+
+    /**
+     * Limits the commit index to the entries that are known to match the leader's log. If a request
+     * has no previous-log field, only the entries in the request are known to match. Ratis 3.3.0
+     * also commits the next local entry, which the leader may not have. The voter would then reject
+     * the leader's entry at that index forever.
+     */
+    private static AppendEntriesRequestProto capLeaderCommit(
+            AppendEntriesRequestProto request) {
+        if (request.hasPreviousLog()) {
+            return request;
+        }
+        int entryCount = request.getEntriesCount();
+        long lastIndex =
+                entryCount == 0
+                        ? RaftLog.INVALID_LOG_INDEX
+                        : request.getEntries(entryCount - 1).getIndex();
+        return request.toBuilder()
+                .setLeaderCommit(Math.min(request.getLeaderCommit(), lastIndex))
+                .build();
+    }
+
+    private record RequestInterceptor(RaftServer server, DurableAppends appends, VotingPermit permit)
+            implements InvocationHandler {
+        @Override
+        public @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] arguments)
+                throws Throwable {
+            if (!permit.isGranted() && RAFT_PROTOCOL_METHODS.contains(method.getName())) {
+                throw new IOException(INACTIVE_MESSAGE);
+            }
+            var request = arguments != null && arguments.length == 1 ? arguments[0] : null;
+            if (isForAnotherVoter(request)) {
+                throw new IOException(
+                        "Request reached voter "
+                                + server.getId()
+                                + ", but is addressed to another voter");
+            }
+            if (method.getName().equals("appendEntriesAsync")
+                    && request instanceof AppendEntriesRequestProto append) {
+                return append(capLeaderCommit(append));
+            }
+            if (request instanceof InstallSnapshotRequestProto install
+                    && install.getSnapshotChunk().getDone()) {
+                return appends.runBetweenAppends(() -> afterSnapshotInstall(call(server, method, arguments)));
+            }
+            return call(server, method, arguments);
+        }
+
+        /**
+         * Checks the recipient, because Ratis 3.3.0 checks only the group. When a node is assigned
+         * a new voter ID, its old voter may still be listening on the same address, and must not
+         * respond to requests for the new ID.
+         */
+        private boolean isForAnotherVoter(@Nullable Object request) {
+            var voter =
+                    switch (request) {
+                        case AppendEntriesRequestProto append ->
+                                append.getServerRequest().getReplyId();
+                        case RequestVoteRequestProto vote -> vote.getServerRequest().getReplyId();
+                        case InstallSnapshotRequestProto install ->
+                                install.getServerRequest().getReplyId();
+                        case RaftClientRequest clientRequest -> VoterRequestHandler.addressee(clientRequest);
+                        case null, default -> ByteString.EMPTY;
+                    };
+            return !voter.isEmpty() && !RaftPeerId.valueOf(voter).equals(server.getId());
+        }
+
+        private CompletableFuture<AppendEntriesReplyProto> append(AppendEntriesRequestProto request)
+                throws IOException {
+            // A request without entries is a heartbeat, and acknowledges nothing.
+            return request.getEntriesCount() == 0
+                    ? server.appendEntriesAsync(request)
+                    : appends.append(
+                            request.getLeaderTerm(), () -> server.appendEntriesAsync(request));
+        }
+
+        private @Nullable Object afterSnapshotInstall(@Nullable Object result) {
+            if (result instanceof InstallSnapshotReplyProto reply
+                    && reply.getResult() == InstallSnapshotResult.SUCCESS) {
+                appends.failPending();
+            }
+            return result;
+        }
+    }
+}

@@ -1,0 +1,284 @@
+package dev.belay.persistence.raft.voter;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.lang.reflect.Proxy;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.server.RaftServer;
+import org.junit.jupiter.api.Test;
+
+class DurableAppendsTest {
+    private static final long TERM = 3;
+
+    private final AtomicLong flushedIndex = new AtomicLong(9);
+    private final AtomicLong term = new AtomicLong(TERM);
+    private final DurableAppends appends =
+            new DurableAppends(
+                    new DurableAppends.Voter() {
+                        @Override
+                        public long flushedIndex() {
+                            return flushedIndex.get();
+                        }
+
+                        @Override
+                        public boolean isInTerm(long expected) {
+                            return term.get() == expected;
+                        }
+                    });
+
+    private static AppendEntriesReplyProto reply(long matchIndex) {
+        return AppendEntriesReplyProto.newBuilder()
+                .setResult(AppendResult.SUCCESS)
+                .setMatchIndex(matchIndex)
+                .build();
+    }
+
+    private CompletableFuture<AppendEntriesReplyProto> append(
+            CompletableFuture<AppendEntriesReplyProto> ratisReply) throws IOException {
+        return appends.append(TERM, () -> ratisReply);
+    }
+
+    private CompletableFuture<AppendEntriesReplyProto> appendUpTo(long index) throws IOException {
+        return append(CompletableFuture.completedFuture(reply(index)));
+    }
+
+    private static AppendEntriesReplyProto get(CompletableFuture<AppendEntriesReplyProto> response)
+            throws Exception {
+        return response.get(1, TimeUnit.MINUTES);
+    }
+
+    private static void assertFails(CompletableFuture<AppendEntriesReplyProto> response, String expectedMessage) {
+        assertThatThrownBy(() -> get(response)).rootCause().hasMessageContaining(expectedMessage);
+    }
+
+    /** A response that is not blocked would arrive well within this timeout. */
+    private static void assertPending(CompletableFuture<AppendEntriesReplyProto> response) {
+        assertThatThrownBy(() -> response.get(200, TimeUnit.MILLISECONDS))
+                .isInstanceOf(TimeoutException.class);
+    }
+
+    @Test
+    void responseWaitsForEarlierAppends() throws Exception {
+        var firstRatisReply = new CompletableFuture<AppendEntriesReplyProto>();
+        var firstResponse = append(firstRatisReply);
+        var secondResponse = appendUpTo(7);
+        assertPending(secondResponse);
+
+        firstRatisReply.complete(reply(5));
+
+        assertThat(get(firstResponse)).isEqualTo(reply(5));
+        assertThat(get(secondResponse)).isEqualTo(reply(7));
+    }
+
+    @Test
+    void failedAppendDoesNotAffectLaterAppends() throws Exception {
+        var failedResponse = append(CompletableFuture.failedFuture(new IOException("disk")));
+        assertThatThrownBy(() ->
+                        appends.append(
+                                TERM,
+                                () -> {
+                                    throw new IOException("closed");
+                                }))
+                .hasMessage("closed");
+
+        assertThat(get(appendUpTo(7))).isEqualTo(reply(7));
+        assertFails(failedResponse, "disk");
+    }
+
+    @Test
+    void responseWaitsUntilEntriesAreFlushed() throws Exception {
+        flushedIndex.set(6);
+        var response = appendUpTo(7);
+        assertPending(response);
+
+        flushedIndex.set(7);
+
+        assertThat(get(response)).isEqualTo(reply(7));
+    }
+
+    @Test
+    void doesNotAcknowledgeLeaderOfOlderTerm() throws Exception {
+        term.set(TERM + 1);
+
+        assertFails(appendUpTo(7), "past term 3");
+    }
+
+    @Test
+    void stopsWaitingForFlushWhenTermChanges() throws Exception {
+        flushedIndex.set(6);
+        var response = appendUpTo(7);
+        assertPending(response);
+
+        term.set(TERM + 1);
+
+        assertFails(response, "past term 3");
+    }
+
+    @Test
+    void forwardsRejectionRegardlessOfTerm() throws Exception {
+        term.set(TERM + 1);
+        var rejection = AppendEntriesReplyProto.newBuilder().setResult(AppendResult.NOT_LEADER).build();
+
+        assertThat(get(append(CompletableFuture.completedFuture(rejection)))).isEqualTo(rejection);
+    }
+
+    @Test
+    void blocksAppendsAndSnapshotsUntilCurrentAppendIsInLog() throws Exception {
+        var addedToLog = new CompletableFuture<Boolean>();
+        var started = new CompletableFuture<Boolean>();
+        var firstThread = startThread(() -> append(started, addedToLog));
+        started.get(1, TimeUnit.MINUTES);
+        var competitorStarted = new CompletableFuture<Boolean>();
+        var competitors =
+                List.of(
+                        startThread(() -> append(competitorStarted, addedToLog)),
+                        startThread(() -> appends.runBetweenAppends(() -> competitorStarted.complete(true))));
+
+        for (var competitor : competitors) {
+            await().atMost(Duration.ofSeconds(60))
+                    .until(() -> competitor.getState() == Thread.State.WAITING);
+        }
+        assertThat(competitorStarted).isNotDone();
+        addedToLog.complete(true);
+
+        firstThread.join();
+        for (var competitor : competitors) {
+            competitor.join();
+        }
+        assertThat(competitorStarted).isCompletedWithValue(true);
+    }
+
+    private boolean append(CompletableFuture<Boolean> started, CompletableFuture<Boolean> addedToLog)
+            throws IOException {
+        var _ =
+                appends.append(
+                        TERM,
+                        () -> {
+                            started.complete(true);
+                            addedToLog.join();
+                            return new CompletableFuture<>();
+                        });
+        return true;
+    }
+
+    private static Thread startThread(DurableAppends.ExclusiveAction action) {
+        return Thread.ofPlatform()
+                .start(() -> {
+                    try {
+                        action.run();
+                    } catch (Throwable e) {
+                        throw new IllegalStateException(e);
+                    }
+                });
+    }
+
+    /** Ratis drops its queued writes when it installs a snapshot. */
+    @Test
+    void pendingAppendsFailWhenSnapshotIsInstalled() throws Exception {
+        var droppedAppend = append(new CompletableFuture<>());
+        var queuedAppend = appendUpTo(5);
+
+        failPending();
+
+        assertFails(droppedAppend, "snapshot");
+        assertFails(queuedAppend, "snapshot");
+        assertThat(get(appendUpTo(7))).isEqualTo(reply(7));
+    }
+
+    private void failPending() {
+        try {
+            appends.runBetweenAppends(() -> {
+                appends.failPending();
+                return true;
+            });
+        } catch (Throwable e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    @Test
+    void pendingAppendsFailOnlyAfterLastSnapshotChunk() throws Exception {
+        var server =
+                VoterRpc.withInterceptor(
+                        (RaftServer)
+                                Proxy.newProxyInstance(
+                                        RaftServer.class.getClassLoader(),
+                                        new Class<?>[] {RaftServer.class},
+                                        (_, method, _) ->
+                                                method.getName().equals("installSnapshot")
+                                                        ? InstallSnapshotReplyProto.newBuilder()
+                                                                .setResult(
+                                                                        InstallSnapshotResult
+                                                                                .SUCCESS)
+                                                                .build()
+                                                        : new CompletableFuture<>()),
+                        grantedPermit());
+        var append =
+                AppendEntriesRequestProto.newBuilder()
+                        .addEntries(LogEntryProto.getDefaultInstance())
+                        .build();
+        var droppedAppend = server.appendEntriesAsync(append);
+
+        server.installSnapshot(snapshotChunk(false));
+        assertThat(droppedAppend).isNotDone();
+        server.installSnapshot(snapshotChunk(true));
+
+        assertFails(droppedAppend, "snapshot");
+    }
+
+    /** A leader may omit the previous entry when it sends entries that follow a snapshot. */
+    @Test
+    void capsCommitIndexWhenRequestHasNoPreviousEntry() throws Exception {
+        var forwardedCommit = new AtomicLong();
+        var server =
+                VoterRpc.withInterceptor(
+                        (RaftServer)
+                                Proxy.newProxyInstance(
+                                        RaftServer.class.getClassLoader(),
+                                        new Class<?>[] {RaftServer.class},
+                                        (_, _, arguments) -> {
+                                            var request = (AppendEntriesRequestProto) arguments[0];
+                                            forwardedCommit.set(request.getLeaderCommit());
+                                            return new CompletableFuture<>();
+                                        }),
+                        grantedPermit());
+        var append =
+                AppendEntriesRequestProto.newBuilder()
+                        .addEntries(LogEntryProto.newBuilder().setIndex(101))
+                        .addEntries(LogEntryProto.newBuilder().setIndex(102));
+
+        var _ = server.appendEntriesAsync(append.setLeaderCommit(500).build());
+        assertThat(forwardedCommit).hasValue(102);
+
+        var _ = server.appendEntriesAsync(append.setLeaderCommit(101).build());
+        assertThat(forwardedCommit).hasValue(101);
+    }
+
+    private static InstallSnapshotRequestProto snapshotChunk(boolean isLast) {
+        return InstallSnapshotRequestProto.newBuilder()
+                .setSnapshotChunk(
+                        InstallSnapshotRequestProto.SnapshotChunkProto.newBuilder().setDone(isLast))
+                .build();
+    }
+
+    private static VotingPermit grantedPermit() {
+        var permit = new VotingPermit();
+        permit.grant();
+        return permit;
+    }
+}
