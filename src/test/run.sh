@@ -32,8 +32,8 @@ HELP
   cat <<'HELP'
 
 One unit test, and one test of any topic:
-       ./belay check -pl actors -Dtest=VmLifeTest
-       ./belay test  -pl src/test -Dtest='LockstepTest#aQemuThatHangsIsLeftBehind'
+       ./belay check -pl actors -Dtest=VmStateMachineTest
+       ./belay test  -pl src/test -Dtest='LockstepTest#otherReplicaContinuesWhenQemuHangs'
 HELP
 }
 

@@ -26,7 +26,7 @@ record PeerMonitor(ActivePair pair, Optional<PeerSilenceDetector> detector, Opti
     }
 
     /** Returns the previous monitor if the pair is unchanged, and the current monitor otherwise. */
-    static PeerMonitor of(PeerMonitor previous, PeerMonitor current) {
+    static PeerMonitor keepIfSamePair(PeerMonitor previous, PeerMonitor current) {
         return previous.pair.local().equals(current.pair.local())
                         && previous.pair.peer().equals(current.pair.peer())
                 ? previous

@@ -314,7 +314,7 @@ final class ServerModel {
         transition.state()
                 .activePair()
                 .ifPresentOrElse(
-                        pair -> peerMonitors.merge(vm, PeerMonitor.of(pair, clock(world)), PeerMonitor::of),
+                        pair -> peerMonitors.merge(vm, PeerMonitor.of(pair, clock(world)), PeerMonitor::keepIfSamePair),
                         () -> peerMonitors.remove(vm));
     }
 

@@ -32,14 +32,14 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
     }
 
     /** Returns whether VMs that use this component should run on another server. */
-    public boolean isSick() {
+    public boolean isUnhealthy() {
         return health.compareTo(Health.DEGRADED) >= 0;
     }
 
     /** Keeps the text short, because it appears whenever the server's state is logged. */
     @Override
     public String toString() {
-        return "%s %s %s%s".formatted(kind, name, health, isSick() ? " (" + reason + ")" : "");
+        return "%s %s %s%s".formatted(kind, name, health, isUnhealthy() ? " (" + reason + ")" : "");
     }
 
     /** Compares kind and name, ignoring health. */

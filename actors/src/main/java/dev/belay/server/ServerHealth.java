@@ -134,7 +134,7 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
                                         .thenComparing(Component::name))
                         .toList();
         boolean allSensorsReported = componentsBySensor.size() == dependencies.sensors().size();
-        boolean anyUnhealthy = allComponents.stream().anyMatch(Component::isSick);
+        boolean anyUnhealthy = allComponents.stream().anyMatch(Component::isUnhealthy);
         if (servingIncarnation.isPresent() && (allSensorsReported || anyUnhealthy)) {
             var report = new ServerInput.ComponentsReported(servingIncarnation.get(), allComponents);
             repeatCount = lastReport.filter(report::equals).isPresent() ? repeatCount + 1 : 1;

@@ -314,7 +314,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                     pipeReattachResult(dependencies.hypervisor().replicas().reattach());
                 }
             }
-            case IncarnationCommand.KillAllReplicas cleanedUp -> cleanUp(cleanedUp);
+            case IncarnationCommand.KillAllReplicas killAll -> cleanUp(killAll);
             case IncarnationCommand.ShutDownGuests() -> shutDownGuests();
             case IncarnationCommand.SignOff(var incarnation) ->
                     dependencies.sendSignOff().accept(incarnation);

@@ -42,7 +42,7 @@ final class HardwareHealthCheck implements Check {
 
     static List<Finding> evaluate(List<Component> components) {
         var findings = new ArrayList<Finding>();
-        components.stream().filter(Component::isSick).map(HardwareHealthCheck::unhealthyFinding).forEach(findings::add);
+        components.stream().filter(Component::isUnhealthy).map(HardwareHealthCheck::unhealthyFinding).forEach(findings::add);
         var healthyKinds =
                 components.stream()
                         .filter(component -> component.health() == Health.HEALTHY)

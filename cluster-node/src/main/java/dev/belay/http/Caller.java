@@ -70,7 +70,7 @@ public record Caller(
     public static Caller of(HttpRequest request) {
         return request.getAttribute(KEY)
                 .orElseThrow(() ->
-                        new IllegalStateException("Request was not authenticated by Entrance"));
+                        new IllegalStateException("Request was not authenticated by AccessControl"));
     }
 
     public Caller withExpiry(Instant expiry) {

@@ -133,7 +133,7 @@ final class FieldAliases {
      * {@code image}.
      */
     private static boolean isCreatedByBelay(JsonNode disk) {
-        return EnumChoice.DISK_KIND.parse(disk.path("kind").asText()).filter(DiskKind::isMade).isPresent();
+        return EnumChoice.DISK_KIND.parse(disk.path("kind").asText()).filter(DiskKind::isCreatedByBelay).isPresent();
     }
 
     /** Suggests how to write the field in Belay, including the given value if it is a scalar. */

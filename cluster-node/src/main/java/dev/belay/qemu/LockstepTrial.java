@@ -58,13 +58,13 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
      * @param machineType the configured machine type or alias
      */
     LockstepTrial(QemuSettings nodeSettings, String machineType) {
-        directories = List.of(run(nodeSettings), dataDirectory(nodeSettings));
+        directories = List.of(runDirectory(nodeSettings), dataDirectory(nodeSettings));
         primarySettings = hypervisorSettings(nodeSettings, machineType, "a");
         primaryHypervisor = new QemuHypervisor(primarySettings);
         secondaryHypervisor = new QemuHypervisor(hypervisorSettings(nodeSettings, machineType, "b"));
     }
 
-    private static Path run(QemuSettings nodeSettings) {
+    private static Path runDirectory(QemuSettings nodeSettings) {
         return nodeSettings.runDir().resolve("trial");
     }
 
@@ -83,7 +83,7 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
                             nodeSettings.accel(),
                             machineType,
                             nodeSettings.cpu(),
-                            run(nodeSettings).resolve(name),
+                            runDirectory(nodeSettings).resolve(name),
                             dataDirectory(nodeSettings).resolve(name),
                             nodeSettings.serverName() + " " + name + attempt,
                             "127.0.0.1",
@@ -194,7 +194,7 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
     }
 
     static boolean hasLeftovers(QemuSettings nodeSettings) {
-        return Files.exists(run(nodeSettings)) || Files.exists(dataDirectory(nodeSettings));
+        return Files.exists(runDirectory(nodeSettings)) || Files.exists(dataDirectory(nodeSettings));
     }
 
     @Override

@@ -118,7 +118,7 @@ public final class SpecCheck {
                             + "'. Use raw or qcow2.");
         }
         if (disk.path().isEmpty()) {
-            if (!disk.kind().isMade()) {
+            if (!disk.kind().isCreatedByBelay()) {
                 problems.add("Disk '" + disk.name() + "' needs a file path.");
             } else if (disk.sizeMiB() <= 0) {
                 problems.add("Disk '" + disk.name() + "' needs an image or a size.");

@@ -285,7 +285,7 @@ public final class SpecReader {
         var kind = explicitKind.orElse(DiskKind.SHARED);
         // A specification from a backup may use "path" for the name of an image that the cluster
         // stores.
-        var path = readLocation(disk, "path", isApiOutput || kind.isMade());
+        var path = readLocation(disk, "path", isApiOutput || kind.isCreatedByBelay());
         var image = readImage(disk, "image");
         if (disk.has("path") && disk.has("image")) {
             disk.addError("image", "specify either path or image, not both");
@@ -296,7 +296,7 @@ public final class SpecReader {
                     "path",
                     "not allowed for a mirrored disk, which Belay stores in each server's data directory; specify image (the initial contents) or sizeMiB");
         }
-        if (!hasFile && explicitKind.isPresent() && !kind.isMade()) {
+        if (!hasFile && explicitKind.isPresent() && !kind.isCreatedByBelay()) {
             disk.addError("path", "missing; a %s disk needs %s".formatted(label(kind), PATH_FORMAT_DESCRIPTION));
         }
         var bus = disk.choice("bus", EnumChoice.DISK_BUS).orElse(DiskBus.VIRTIO);
@@ -304,7 +304,7 @@ public final class SpecReader {
         var source = path.or(() -> image);
         var format = readFormat(disk, source);
         boolean readOnly = disk.flag("readOnly", false);
-        if (readOnly && kind.isMade()) {
+        if (readOnly && kind.isCreatedByBelay()) {
             disk.addError(
                     "readOnly",
                     "allowed only for a shared or local disk; %s %s disk is private to the VM, and its image is never modified"
@@ -325,13 +325,13 @@ public final class SpecReader {
 
     private static int readSize(FieldReader disk, DiskKind kind, boolean hasFile) {
         int size = disk.mebibytes("sizeMiB", 0, Amounts.MAX_DISK_MIB, Optional.of(0));
-        if (kind.isMade() && !hasFile && size == 0 && !disk.hasError("sizeMiB")) {
+        if (kind.isCreatedByBelay() && !hasFile && size == 0 && !disk.hasError("sizeMiB")) {
             disk.addError(
                     "sizeMiB",
                     "required for %s %s disk without an image, for example 20G (1 to %d MiB)"
                             .formatted(indefiniteArticle(kind), label(kind), Amounts.MAX_DISK_MIB));
         }
-        if (size > 0 && hasFile && !kind.isMade()) {
+        if (size > 0 && hasFile && !kind.isCreatedByBelay()) {
             disk.addError(
                     "sizeMiB",
                     "allowed only for an ephemeral or mirrored disk; to enlarge this disk, run qemu-img resize on its file");

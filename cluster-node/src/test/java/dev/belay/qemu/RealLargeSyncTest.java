@@ -89,8 +89,8 @@ class RealLargeSyncTest {
         start();
         var source = PairLab.diskFile(lab.a, "data.raw");
         try (var file = new RandomAccessFile(source.toFile(), "rw")) {
-            for (long address = 0; address < file.length(); address += 256 << 10) {
-                file.seek(address);
+            for (long offset = 0; offset < file.length(); offset += 256 << 10) {
+                file.seek(offset);
                 file.write(1);
             }
             file.getFD().sync();

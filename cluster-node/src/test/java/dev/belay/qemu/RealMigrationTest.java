@@ -67,7 +67,7 @@ class RealMigrationTest {
 
     private DiskSpec disk(DiskKind kind) throws IOException {
         if (kind != DiskKind.SHARED) {
-            return new DiskSpec("root", kind, Optional.empty(), kind.isMade() ? "raw" : "", 32);
+            return new DiskSpec("root", kind, Optional.empty(), kind.isCreatedByBelay() ? "raw" : "", 32);
         }
         var image = lab.a.dir.resolve("shared.raw");
         try (var file = new RandomAccessFile(image.toFile(), "rw")) {

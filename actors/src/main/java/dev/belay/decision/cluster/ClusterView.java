@@ -232,14 +232,14 @@ public record ClusterView(
         /** Considers only the components that the VM uses. */
         public Optional<Component> worstUnhealthyComponent(VmSpec vm) {
             return components.stream()
-                    .filter(Component::isSick)
+                    .filter(Component::isUnhealthy)
                     .filter(component -> isUsedBy(component, vm))
                     .max(Comparator.comparing(Component::health));
         }
 
         public Optional<Component> worstUnhealthyComponent(Component.Kind kind) {
             return components.stream()
-                    .filter(component -> component.kind() == kind && component.isSick())
+                    .filter(component -> component.kind() == kind && component.isUnhealthy())
                     .max(Comparator.comparing(Component::health));
         }
 

@@ -44,11 +44,11 @@ public record ComponentStateMachine(List<TrackedComponent> trackedComponents, lo
      */
     record TrackedComponent(Component reported, int worsePolls, int goodPolls, int recentFailures) {
         static TrackedComponent initial(Component reading) {
-            return new TrackedComponent(reading, 0, 0, reading.isSick() ? 1 : 0);
+            return new TrackedComponent(reading, 0, 0, reading.isUnhealthy() ? 1 : 0);
         }
 
         TrackedComponent afterReading(Component reading, long maxRecoveryPolls) {
-            if (reading.health() == Health.UNKNOWN && reported.isSick()) {
+            if (reading.health() == Health.UNKNOWN && reported.isUnhealthy()) {
                 return this;
             }
             int change = reading.health().compareTo(reported.health());
@@ -58,7 +58,7 @@ public record ComponentStateMachine(List<TrackedComponent> trackedComponents, lo
                         : report(reading);
             }
             if (change < 0) {
-                return reported.isSick() && goodPolls + 1 < requiredGoodPolls(maxRecoveryPolls)
+                return reported.isUnhealthy() && goodPolls + 1 < requiredGoodPolls(maxRecoveryPolls)
                         ? new TrackedComponent(reported, 0, goodPolls + 1, recentFailures)
                         : report(reading);
             }
@@ -70,7 +70,7 @@ public record ComponentStateMachine(List<TrackedComponent> trackedComponents, lo
         }
 
         private TrackedComponent report(Component reading) {
-            boolean becameUnhealthy = reading.isSick() && !reported.isSick();
+            boolean becameUnhealthy = reading.isUnhealthy() && !reported.isUnhealthy();
             return new TrackedComponent(reading, 0, 0, becameUnhealthy ? recentFailures + 1 : recentFailures);
         }
 
@@ -83,7 +83,7 @@ public record ComponentStateMachine(List<TrackedComponent> trackedComponents, lo
 
         /** Handles a poll that no longer lists the component. Returns empty to stop tracking it. */
         Optional<TrackedComponent> afterAbsence(long maxRecoveryPolls) {
-            return !reported.isSick() || goodPolls + 1 >= requiredGoodPolls(maxRecoveryPolls)
+            return !reported.isUnhealthy() || goodPolls + 1 >= requiredGoodPolls(maxRecoveryPolls)
                     ? Optional.empty()
                     : Optional.of(new TrackedComponent(reported, 0, goodPolls + 1, recentFailures));
         }

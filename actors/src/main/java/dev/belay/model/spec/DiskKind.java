@@ -24,7 +24,7 @@ public enum DiskKind {
      * Returns whether Belay creates the disk when the VM starts. Other kinds of disk must exist
      * before the VM is created.
      */
-    public boolean isMade() {
+    public boolean isCreatedByBelay() {
         return this == EPHEMERAL || this == MIRRORED;
     }
 }

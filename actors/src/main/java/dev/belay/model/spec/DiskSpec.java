@@ -88,7 +88,7 @@ public record DiskSpec(
 
     /** Returns whether the guest writes directly to the file at {@code path}. */
     public boolean writesToPath() {
-        return !kind.isMade() && !readOnly;
+        return !kind.isCreatedByBelay() && !readOnly;
     }
 
     public boolean isFlash() {

@@ -152,7 +152,7 @@ public record NodeView(
     }
 
     private static Stream<Component> unhealthyComponents(List<Component> components) {
-        return components.stream().filter(Component::isSick);
+        return components.stream().filter(Component::isUnhealthy);
     }
 
     private static String describeUnhealthyComponents(List<Component> components) {

@@ -55,7 +55,7 @@ record ImageResolver(Images images) {
             return disk;
         }
         var reference = findReference(name.get(), field + ".image", currentFiles, errors);
-        if (!disk.kind().isMade() && ClusterImage.isReference(reference)) {
+        if (!disk.kind().isCreatedByBelay() && ClusterImage.isReference(reference)) {
             errors.add(
                     new FieldError(
                             field + ".kind",

@@ -141,7 +141,7 @@ record SpecPatch(
                                     diskName,
                                     match.get().isTpm() ? "TPM's state" : "UEFI flash memory"));
         }
-        if (!match.get().kind().isMade()) {
+        if (!match.get().kind().isCreatedByBelay()) {
             throw refusal(
                     "disk '%s' is not managed by Belay; stop the VM and resize the file with: qemu-img resize -f %s %s <size>"
                             .formatted(

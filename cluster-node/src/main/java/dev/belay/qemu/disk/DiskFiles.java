@@ -127,12 +127,12 @@ public final class DiskFiles {
      * Returns the indexes of the disks that a server can open while the VM runs on another server.
      */
     public static List<Integer> concurrentlyOpenableIndexes(VmSpec spec) {
-        return indexes(spec, disk -> disk.kind().isMade() || disk.readOnly());
+        return indexes(spec, disk -> disk.kind().isCreatedByBelay() || disk.readOnly());
     }
 
     /** Returns the indexes of the disks that are copied when the VM migrates. */
     public static List<Integer> copiedOnMigrationIndexes(VmSpec spec) {
-        return indexes(spec, disk -> disk.kind().isMade());
+        return indexes(spec, disk -> disk.kind().isCreatedByBelay());
     }
 
     private static List<Integer> indexes(VmSpec spec, Predicate<DiskSpec> filter) {

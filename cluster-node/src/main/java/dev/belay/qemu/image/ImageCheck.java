@@ -119,7 +119,7 @@ public final class ImageCheck {
         var file = path;
         var format = disk.format();
         for (int depth = 0; depth < MAX_BACKING_FILES && file.startsWith("/"); depth++) {
-            var info = disk.kind().isMade() ? queryInfo(file, format, false) : queryInfo(file, format);
+            var info = disk.kind().isCreatedByBelay() ? queryInfo(file, format, false) : queryInfo(file, format);
             var reason =
                     QemuImgCommand.isLockFailure(info.result())
                             ? Optional.of(

@@ -431,7 +431,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 || voter.filter(peer -> peer.hasJoinedGroup() && !peer.isResyncing()).isEmpty()) {
             return CompletableFuture.completedFuture(false);
         }
-        return client.resolveVoters(QueryCodec.encode(new Query.Status()))
+        return client.readConfiguration(QueryCodec.encode(new Query.Status()))
                 .thenApply(configuration -> !configuration.allVoterIds().contains(settings.node()));
     }
 
@@ -440,7 +440,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * in progress.
      */
     public CompletionStage<Set<String>> votingNodes() {
-        return client.resolveVoters(QueryCodec.encode(new Query.Status()))
+        return client.readConfiguration(QueryCodec.encode(new Query.Status()))
                 .thenApply(configuration ->
                         configuration.allVoterIds().stream()
                                 .map(VoterIds::nodeName)

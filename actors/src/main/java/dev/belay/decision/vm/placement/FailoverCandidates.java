@@ -81,7 +81,7 @@ public final class FailoverCandidates {
     }
 
     private static Stream<DiskSpec> writableFileDisks(VmSpec spec) {
-        return spec.disks().stream().filter(disk -> !disk.kind().isMade() && !disk.readOnly());
+        return spec.disks().stream().filter(disk -> !disk.kind().isCreatedByBelay() && !disk.readOnly());
     }
 
     private static List<String> diskConflicts(VmSpec spec, Map<String, VmName> writersByPath) {

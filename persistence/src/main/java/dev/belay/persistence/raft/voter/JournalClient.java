@@ -79,7 +79,7 @@ public final class JournalClient implements AutoCloseable {
         self = RaftPeerId.valueOf(settings.node());
         configuredVoters = VoterConfiguration.of(settings.voters());
         configuration = configuredVoters;
-        voters = resolveVoters(configuredVoters);
+        voters = mergeVoterIds(configuredVoters);
         ratisClient =
                 RaftClient.newBuilder()
                         .setRaftGroup(group)
@@ -133,7 +133,7 @@ public final class JournalClient implements AutoCloseable {
     }
 
     /** Returns the voter configuration of the leader, as confirmed by a majority. */
-    public CompletableFuture<VoterConfiguration> resolveVoters(byte[] query) {
+    public CompletableFuture<VoterConfiguration> readConfiguration(byte[] query) {
         var read = new QuorumRead(this, query, settings.requestTimeout());
         pendingReads.add(read);
         read.start();
@@ -207,7 +207,7 @@ public final class JournalClient implements AutoCloseable {
     record ReadResult(long term, long leaderTerm, VoterConfiguration configuration, byte[] reply) {}
 
     /** Sends a query to one voter, without retries. */
-    CompletableFuture<ReadResult> readResult(RaftPeerId voter, byte[] query) {
+    CompletableFuture<ReadResult> queryVoter(RaftPeerId voter, byte[] query) {
         return requestRead(voter, ReadWithVotersCodec.encodeRequest(query))
                 .thenCompose(read -> {
                     if (read.leaderTerm() == 0) {
@@ -247,11 +247,11 @@ public final class JournalClient implements AutoCloseable {
         if (newConfiguration.logIndex() >= configuration.logIndex() && !newConfiguration.current().isEmpty()) {
             configuration = newConfiguration;
             ratisClient.getClientRpc().addRaftPeers(RatisConfig.peers(newConfiguration));
-            voters = resolveVoters(configuredVoters, newConfiguration);
+            voters = mergeVoterIds(configuredVoters, newConfiguration);
         }
     }
 
-    private static List<RaftPeerId> resolveVoters(VoterConfiguration... configurations) {
+    private static List<RaftPeerId> mergeVoterIds(VoterConfiguration... configurations) {
         return Stream.of(configurations)
                 .flatMap(voterSet -> voterSet.allVoterIds().stream())
                 .distinct()

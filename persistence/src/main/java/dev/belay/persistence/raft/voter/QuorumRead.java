@@ -99,7 +99,7 @@ final class QuorumRead {
             attempt = attempts.merge(voter, 1, Integer::sum);
         }
         schedule(NO_REPLY_RETRY_DELAY, () -> retry(voter, attempt));
-        client.readResult(voter, query)
+        client.queryVoter(voter, query)
                 .whenComplete((response, failure) -> {
                     if (failure != null) {
                         onFailure(failure);

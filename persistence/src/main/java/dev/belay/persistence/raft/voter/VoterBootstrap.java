@@ -324,7 +324,7 @@ public final class VoterBootstrap {
             return;
         }
         var address = String.valueOf(settings.voters().get(settings.node()));
-        continueUnlessRolledBack(client.sendToLeader(VoterRequestHandler.changeVoters(settings.node(), address)), this::clearResyncMarker, this::requestMembership);
+        continueUnlessRolledBack(client.sendToLeader(VoterRequestHandler.addVoter(settings.node(), address)), this::clearResyncMarker, this::requestMembership);
     }
 
     private void clearResyncMarker() {

@@ -100,7 +100,7 @@ public final class VoterRequestHandler {
     }
 
     /** Encodes a request to add the given voter to the Raft configuration. */
-    static byte[] changeVoters(String voter, String address) {
+    static byte[] addVoter(String voter, String address) {
         return encodeRequest(ADD_VOTER, new WireWriter().text(voter).text(address).toBytes());
     }
 
